@@ -9,8 +9,8 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// Lock waits in the queue of the name until it is granted, or ctx ends. After an error, nothing is held
-// and nothing waits. The context limits only the wait. A holder waits for itself, unless it gives [Reentrant].
+// Lock waits in the name's queue until the lock is granted or ctx ends. After an error, nothing is held or queued. The
+// context limits only the wait. Without [Reentrant], a caller that already holds the lock waits for itself.
 func (k *Keeper) Lock(ctx context.Context, name string, options ...Option) (*Lock, error) {
 	return k.hold(ctx, &wire.AcquireRequest{Names: []string{name}}, terms{}, options)
 }
@@ -20,8 +20,9 @@ func (k *Keeper) TryLock(ctx context.Context, name string, options ...Option) (*
 	return k.hold(ctx, &wire.AcquireRequest{Names: []string{name}, IfAvailable: true}, terms{}, options)
 }
 
-// TryLockAny locks the first count of up to 128 names that are free now, each with a Lock of its own. It returns
-// fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter. After an error, none is held.
+// TryLockAny locks up to count of the names, each with its own Lock. It takes the first that are free, and returns
+// fewer, or none, if too few are. It accepts up to 128 names, and never queues or overtakes a waiter. After an error,
+// no lock is held.
 func (k *Keeper) TryLockAny(ctx context.Context, names []string, count int, options ...Option) ([]*Lock, error) {
 	const namesMax = 128
 	if min(len(names), count) < 1 || max(len(names), count) > namesMax {
@@ -65,7 +66,7 @@ func (k *Keeper) acquire(ctx context.Context, claim *wire.AcquireRequest, t term
 	return k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Acquire{Acquire: claim}}, t)
 }
 
-// perform withdraws the request if ctx ends before its reply.
+// perform sends a request and waits for the result. It withdraws the request if ctx ends first.
 func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest, t terms) result {
 	if ctx.Err() != nil {
 		return result{err: ended(ctx)}
@@ -89,13 +90,12 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest, t t
 	case got = <-r.done:
 	case <-ctx.Done():
 		s.locked(func() { s.withdraw(r, s.gaveUp(ctx)) })
-		got = <-r.done // If the grant came first, the caller gets it.
+		got = <-r.done
 	}
 	got.session = s
 	return got
 }
 
-// change performs a request that grants nothing.
 func (k *Keeper) change(ctx context.Context, message *wire.NumberedRequest) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
@@ -103,21 +103,21 @@ func (k *Keeper) change(ctx context.Context, message *wire.NumberedRequest) erro
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
 	err := k.perform(ctx, message, terms{}).err
-	// Only a refusal proves that the cluster has not performed it.
+	// Only a refusal proves that the request had no effect.
 	if err == nil || (codeOf(err) != "" && !errors.Is(err, ctx.Err())) {
 		return err
 	}
 	return &Error{Outcome: Unknown, Err: err}
 }
 
-// limit bounds a call that waits in no queue.
+// limit adds the timeout for calls that do not wait in a queue.
 func (k *Keeper) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, k.config.ConnectTimeout, errNoReply)
 }
 
 var errNoReply = fmt.Errorf("%w", ErrUnavailable)
 
-// gaveUp is the error of a call whose context has ended. It tells an outage from a busy lock.
+// gaveUp returns the error for a call whose context has ended, distinguishing an outage from a busy lock.
 func (s *session) gaveUp(ctx context.Context) error {
 	if s.needsNode() || s.link.isRefusing {
 		return failure(NotDone, "%w: %w", s.outage(), ctx.Err())

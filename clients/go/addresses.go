@@ -16,7 +16,7 @@ var (
 	srvAddress    = regexp.MustCompile(`^srv:(_[\w-]+\._tcp\.([\w.-]+))$`)
 )
 
-// parseAddresses reads a list as people write it: see docs/reference/configuration.md.
+// parseAddresses accepts the list formats described in docs/reference/configuration.md.
 func parseAddresses(text string) ([]string, error) {
 	addresses := listItem.FindAllString(bracketedList.ReplaceAllString(unquote(text), "$1"), -1)
 	if len(addresses) == 0 {
@@ -38,7 +38,7 @@ func addressProblem(address string) string {
 	case srvAddress.MatchString(address):
 		return ""
 	case strings.Contains(address, "://"):
-		// To drop "https" would send in the clear what the user expects to be encrypted.
+		// Ignoring "https" would send in plaintext what the user expects to be encrypted.
 		return "has a scheme (leave it out: Config.TLS turns TLS on)"
 	case strings.ContainsAny(address, "/@"):
 		return "has a path or a user name"
@@ -54,15 +54,15 @@ func addressProblem(address string) string {
 	return ""
 }
 
-// resolve returns the name that the node's certificate must have, and where to connect. The order is
-// random, so that one frozen node behind a name does not get every attempt.
+// resolve returns the name that the node's certificate must have, and the endpoints to dial. They are shuffled, so that
+// one frozen node does not get every attempt.
 func resolve(ctx context.Context, address string) (name string, endpoints []string, err error) {
 	if srv := srvAddress.FindStringSubmatch(address); srv != nil {
 		_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", srv[1])
 		for _, i := range rand.Perm(len(records)) {
 			endpoints = append(endpoints, net.JoinHostPort(records[i].Target, strconv.Itoa(int(records[i].Port))))
 		}
-		// Targets can be forged, so the certificate must have the domain that the user wrote.
+		// SRV targets can be forged, so the certificate must match the domain that the user wrote.
 		return srv[2], endpoints, err
 	}
 	name, port, _ := net.SplitHostPort(address)

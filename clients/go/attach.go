@@ -18,14 +18,13 @@ type link struct {
 	address string
 	node    uint32
 	since   time.Duration
-	// renewalAt is when the renewal in progress was sent, and silentSince when the first request after the
-	// node's last frame was. Each is 0 if there is none.
+	// renewalAt is when the pending renewal was sent. silentSince is when the first request since the node's last frame
+	// was sent. Each is 0 without such a request.
 	renewalAt, silentSince time.Duration
-	// isRefusing is true if the node could not serve the last request.
 	isRefusing bool
 }
 
-// stayAttached keeps the session attached to a node that works, by preference the leader.
+// stayAttached keeps the session attached to a working node, preferably the leader.
 func (s *session) stayAttached() {
 	s.openAtAnyNode()
 	attempts, lastAt := 0, now()
@@ -53,8 +52,8 @@ func (s *session) stayAttached() {
 	}
 }
 
-// openAtAnyNode returns when the session is open or over. An attempt that has timed out goes on next to the later ones,
-// because on slow disks its welcome comes first.
+// openAtAnyNode tries nodes until the session is open or over. An attempt that times out keeps running, because with
+// slow disks it still finishes before later attempts.
 func (s *session) openAtAnyNode() {
 	opening, stop := context.WithCancel(s.ctx)
 	defer stop()
@@ -76,7 +75,6 @@ func (s *session) openAtAnyNode() {
 	}
 }
 
-// noteAttempt ignores an attempt that has failed because ctx has ended.
 func (s *session) noteAttempt(ctx context.Context, address string, err error) {
 	if err != nil && ctx.Err() == nil {
 		s.failedAt(address, err)
@@ -88,7 +86,7 @@ func noReplyWithin(timeout time.Duration) error {
 	return fmt.Errorf("no reply within %v", timeout)
 }
 
-// attemptTimeout leaves time for several nodes within the TTL, and grows in case all of them are slow.
+// attemptTimeout is short enough to try several nodes within the TTL. It grows in case all nodes are slow.
 func (s *session) attemptTimeout(attempts int) time.Duration {
 	first := min(max(s.config.TTL/5, 200*time.Millisecond), 2*time.Second, s.config.ConnectTimeout/2)
 	return first << min(attempts/3, 2)
@@ -104,7 +102,7 @@ func (s *session) openAt(ctx context.Context, address string, timeout time.Durat
 	return s.greet(ctx, c, address, false)
 }
 
-// greet opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
+// greet opens or resumes the session at a node. The old link stays in use meanwhile, so a move interrupts nothing.
 func (s *session) greet(ctx context.Context, c *connection, address string, isForLeader bool) error {
 	isWelcomed := false
 	defer func() {
@@ -139,7 +137,7 @@ func (s *session) greet(ctx context.Context, c *connection, address string, isFo
 	return err
 }
 
-// helloFor also returns the cluster that must answer.
+// helloFor returns the hello for an address, and the cluster that must answer there.
 func (s *session) helloFor(address string) (*wire.ClientHello, identity) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,7 +169,7 @@ func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachR
 		s.id, s.clusterID = welcome.Session.GetId(), welcome.ClusterId
 	}
 	s.lease.renewed(sentAt)
-	// If the old node has replied after all, a move would only make a slow cluster slower.
+	// Stay with the old node if it has replied after all: moving would only slow down a slow cluster.
 	if s.isOver() || (!isForLeader && !s.needsNode()) {
 		l.connection.close(errEnded)
 		return nil
@@ -187,7 +185,6 @@ func (s *session) welcomed(l *link, hello *wire.ClientHello, first *wire.AttachR
 	return nil
 }
 
-// listen handles the frames of a link until it breaks or is replaced.
 func (s *session) listen(l *link) {
 	for isInUse := true; isInUse; {
 		var response wire.AttachResponse
@@ -205,7 +202,7 @@ func (s *session) listen(l *link) {
 	}
 }
 
-// failedAt notes a failed attempt. Once a session is open, only its end in the cluster is final.
+// failedAt records a failed attempt to attach. An open session gives up only if the cluster has ended it.
 func (s *session) failedAt(address string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,14 +212,14 @@ func (s *session) failedAt(address string, err error) {
 		s.lose("the cluster has ended the session")
 	case s.id != 0 || code == "" || code.isTransient():
 	case code == ErrUnauthenticated && !s.wasTokenRefused:
-		s.wasTokenRefused = true // The token may just have been replaced.
+		s.wasTokenRefused = true // Retry once: the token may just have been replaced.
 	default:
 		s.finish(err)
 	}
 }
 
-// checkRivals refuses a node that is alone while another address leads to a second cluster of the same name.
-// It may have lost its disk and founded a cluster of its own, and both would grant the same locks.
+// checkRivals rejects a single-node cluster if another address leads to a second cluster of the same name. The node may
+// have lost its disk and founded its own cluster, and both would grant the same locks.
 func (s *session) checkRivals(address string, node *wire.Welcome, timeout time.Duration) error {
 	members := node.Topology.GetMembers()
 	if len(members) != 1 {

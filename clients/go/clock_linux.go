@@ -6,7 +6,8 @@ import (
 	"unsafe"
 )
 
-// now reads CLOCK_BOOTTIME. Go's monotonic clock stops while the machine is suspended, and the TTL does not.
+// now reads CLOCK_BOOTTIME, because Go's monotonic clock stops while the machine is suspended, but the TTL keeps
+// running.
 func now() time.Duration {
 	const clockBoottime = 7
 	var t syscall.Timespec

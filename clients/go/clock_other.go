@@ -13,8 +13,8 @@ var clock = struct {
 	elapsed time.Duration
 }{read: time.Now(), elapsed: 1}
 
-// now is monotonic, and counts a leap of the wall clock as time in which the machine was suspended.
-// To set the wall clock forward can therefore end a lease early, which is safe.
+// now returns a monotonic time that counts a forward jump of the wall clock as time spent suspended. Setting the clock
+// forward can therefore end a lease early, which is safe.
 func now() time.Duration {
 	clock.Lock()
 	defer clock.Unlock()

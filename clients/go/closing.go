@@ -14,26 +14,25 @@ import (
 const (
 	closeWaitTimeout  = 2 * time.Second
 	closeReplyTimeout = 2 * time.Second
-	// keptAfterCloseMax limits the renewals for handles that the program may never release.
+	// keptAfterCloseMax is how long a closed keeper renews locks that the program has not released.
 	keptAfterCloseMax = 5 * time.Minute
-	// closeReleasesMax is needed because a session may have more claims than slots.
+	// closeReleasesMax limits concurrent releases, because a session may have more claims than slots.
 	closeReleasesMax = 1024
 	namesReportedMax = 5
 )
 
-// closing lasts from the first close until the session has ended, which may be long after that call has returned.
-// session.mu guards it.
+// closing is a session's state from the first call of Close until the session ends. session.mu guards it.
 type closing struct {
 	waitEndsBy, keepsUntil time.Duration
-	// kept has the handles that the program has not released. The client has called work under those in working.
+	// kept has the unreleased handles. working is the subset whose work function has been called.
 	kept, working map[*handle]struct{}
-	members       []uint64      // has the tokens of the memberships that are yet to be released
-	progress      chan struct{} // is closed and replaced at each step
+	members       []uint64      // the tokens of the memberships left to release
+	progress      chan struct{} // closed and replaced to wake awaitClosing
 	isReported    bool
 }
 
-// close leaves the session open while the program holds a name, unless it freesAll. The caller is itself inside of
-// ownWork calls of work. If the cluster does not confirm the end in time, the session expires there.
+// close ends the session, but leaves it open while the program holds a name, unless freesAll is set. ownWork counts the
+// work functions on the caller's stack. If the cluster does not confirm in time, the session expires there.
 func (s *session) close(ownWork int, freesAll bool) (isOver bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +90,8 @@ func (s *session) beginClosing() {
 	}
 }
 
-// expireIfAbandoned stops the renewals. The session then expires as after a crash, so that lock delays apply.
+// expireIfAbandoned stops renewing a closed session whose locks were never released. It then expires as after a crash,
+// so lock delays apply.
 func (s *session) expireIfAbandoned() {
 	if c := s.closing; c != nil && now() >= c.keepsUntil && len(c.kept) > 0 && len(c.working) == 0 && s.isDrained() {
 		const reason = "it was not released within five minutes of the close"
@@ -100,7 +100,7 @@ func (s *session) expireIfAbandoned() {
 	}
 }
 
-// isKept reports whether the keeper is closed, and holds the name only until the program releases it.
+// isKept reports whether the keeper is closed but still waits for the program to release this handle.
 func (l *handle) isKept() bool {
 	if l.session.closing == nil {
 		return false
@@ -109,7 +109,7 @@ func (l *handle) isKept() bool {
 	return isKept
 }
 
-// awaitClosing unlocks mu meanwhile.
+// awaitClosing unlocks mu while it waits.
 func (s *session) awaitClosing(deadline time.Duration, isReached func() bool) {
 	for !s.isOver() && !isReached() && now() < deadline {
 		progress := s.closing.progress
@@ -123,7 +123,8 @@ func (s *session) awaitClosing(deadline time.Duration, isReached func() bool) {
 	}
 }
 
-// isDrained is false while releases are in progress, because they may carry a result or a cooldown.
+// isDrained reports whether all requests and releases are done. A close waits for them, because they may carry a result
+// or a cooldown.
 func (s *session) isDrained() bool {
 	return len(s.slots.pending) == 0 && len(s.overdueHolds) == 0 && len(s.closing.members) == 0
 }
@@ -135,7 +136,7 @@ func (s *session) closeIfDrained() {
 	}
 	close(c.progress)
 	c.progress = make(chan struct{})
-	if len(c.kept) == 0 { // The end of the session frees them all at once.
+	if len(c.kept) == 0 { // Ending the session frees all memberships at once.
 		c.members = nil
 	}
 	for ; len(c.members) > 0 && len(s.slots.pending) < closeReleasesMax; c.members = c.members[1:] {
@@ -177,10 +178,10 @@ func listed(names []string) string {
 	return quoted(names)
 }
 
-// callWork marks the stack of a goroutine that runs work, because Close has no context that could tell.
+// callWork leaves a marker on the stack, so that Close can tell whether a work function has called it.
 func callWork(work func()) { work() }
 
-// workOfCaller counts the calls of work that the calling goroutine is inside of.
+// workOfCaller counts the work functions on the caller's stack.
 func workOfCaller() (count int) {
 	stack := make([]uintptr, 64)
 	for runtime.Callers(0, stack) == len(stack) {

@@ -12,32 +12,31 @@ import (
 	"lockkeeper/internal/testnode"
 )
 
-// Config says how to reach a cluster. The zero value takes that from the environment.
+// Config says how to reach a cluster. The zero value uses the environment.
 type Config struct {
-	// Addresses has host:port of some nodes, separated by commas; the others are learned.
-	// The default is LOCKKEEPER_ADDRESSES, or the nodes of "lockkeeper dev".
+	// Addresses lists some nodes as host:port, separated by commas; the client discovers the rest. The default is
+	// LOCKKEEPER_ADDRESSES, or the nodes of "lockkeeper dev".
 	Addresses string
 	// TTL is how long the session and its locks survive without a renewal. The default is 10 s.
 	TTL time.Duration
-	// ConnectTimeout limits the opening of a session, and calls that wait in no queue. The default is 5 s.
+	// ConnectTimeout limits opening a session, and calls that do not wait in a queue. The default is 5 s.
 	ConnectTimeout time.Duration
 	// TLS is a directory with ca.crt, tls.crt and tls.key, which are read for each connection.
 	// With a token, ca.crt is enough. The default is LOCKKEEPER_TLS, or no TLS.
 	TLS string
-	// Token is asked for a bearer token for each connection, and must return when its context ends.
-	// The default reads the file LOCKKEEPER_AUTH_TOKEN_FILE, or takes LOCKKEEPER_AUTH_TOKEN.
+	// Token returns a bearer token. It is called for each connection, and must return when its context ends. The
+	// default reads the file LOCKKEEPER_AUTH_TOKEN_FILE, or uses LOCKKEEPER_AUTH_TOKEN.
 	Token func(context.Context) (string, error)
 	// Label shows operators which client this is. The default has the program, the host and the process id.
 	Label string
-	// Logger gets failures that the client handles by itself, and the causes of long waits. Without one, only a
-	// wait for oneself, work that outlives its lock and a lock that outlives Close are reported, to [slog.Default].
+	// Logger receives the failures that the client handles itself, and the causes of long waits. If it is nil, only
+	// serious warnings go to [slog.Default], such as a program waiting for itself or work that outlives its lock.
 	Logger *slog.Logger
 	// Lazy lets [Connect] return at once, so that a program can start while the cluster is down. The first call
 	// that needs the cluster connects.
 	Lazy bool
 }
 
-// readCredentials takes those that are not set from the environment.
 func (c *Config) readCredentials() {
 	c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS"))
 	if c.Token == nil {
@@ -45,7 +44,6 @@ func (c *Config) readCredentials() {
 	}
 }
 
-// complete fills in the defaults, and checks the result.
 func (c *Config) complete(ctx context.Context) error {
 	host, _ := os.Hostname()
 	c.Addresses = cmp.Or(c.Addresses, os.Getenv("LOCKKEEPER_ADDRESSES"), "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103")
@@ -67,7 +65,7 @@ func (c *Config) complete(ctx context.Context) error {
 	)
 }
 
-// keptMax is how long the cluster keeps a lock delay or a result.
+// keptMax is the longest time for which the cluster keeps a lock delay or a result.
 const keptMax = 31 * 24 * time.Hour
 
 func checkDuration(what string, d, least, most time.Duration) error {
@@ -77,5 +75,4 @@ func checkDuration(what string, d, least, most time.Duration) error {
 	return nil
 }
 
-// milliseconds rounds up.
 func milliseconds(d time.Duration) uint64 { return uint64((d + time.Millisecond - 1).Milliseconds()) }

@@ -14,7 +14,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// The framing is in docs/internals/writing-a-client.md.
+// The frame format is described in docs/internals/writing-a-client.md.
 const (
 	frameOpen byte = iota + 1
 	frameMessage
@@ -38,10 +38,11 @@ type frame struct {
 type connection struct {
 	socket        io.Closer
 	authorization string
-	ctx           context.Context // ends with the connection
+	ctx           context.Context
 	cancel        context.CancelCauseFunc
 	hasOutput     wakeup
-	// history is the same for two connections only if the revisions of one mean the same at the other.
+	// history identifies a cluster's sequence of revisions. Revisions are comparable only between connections with the
+	// same history.
 	history uint64
 
 	mu       sync.Mutex
@@ -61,7 +62,7 @@ func (c *connection) close(cause error) {
 	c.socket.Close()
 }
 
-// send joins consecutive messages: in protobuf, two AttachRequests in a row are one with the requests of both.
+// send queues a frame. It merges consecutive messages, because protobuf parses two concatenated AttachRequests as one.
 func (c *connection) send(kind byte, call uint32, payload []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -142,11 +143,12 @@ func endOf(f frame) error {
 	return refused(&refusal)
 }
 
-// call is one call of the contract.
+// call is one RPC on a connection.
 type call struct {
 	connection *connection
 	number     uint32
-	// frames has room for a response and the end. A watch gets no more until it asks, so it blocks no other call.
+	// frames has room for one response and the end of the call. A watch must ask for each further response, so it never
+	// blocks other calls.
 	frames chan frame
 }
 
@@ -204,7 +206,7 @@ func (c *call) end() {
 	delete(c.connection.calls, c.number)
 }
 
-// encode refuses a request for which a node would end the whole stream.
+// encode rejects an invalid or oversized request, because a node would end the whole stream for it.
 func encode(request proto.Message) ([]byte, error) {
 	const requestBytesMax = 64 << 10
 	encoded, err := proto.Marshal(request)

@@ -36,7 +36,8 @@ func environmentToken() func(context.Context) (string, error) {
 	return nil
 }
 
-// authorization refuses a blank token, which must not come to mean "without a token".
+// authorization returns the header value. A blank token is an error, so that the client does not silently connect
+// without one.
 func (c *Config) authorization(ctx context.Context) (string, error) {
 	if c.Token == nil {
 		return "", nil
@@ -52,7 +53,6 @@ func (c *Config) authorization(ctx context.Context) (string, error) {
 	return "Bearer " + token, nil
 }
 
-// loadTLS returns nil if the client does not use TLS.
 func (c *Config) loadTLS() (*tls.Config, error) {
 	if c.TLS == "" {
 		return nil, nil
@@ -82,11 +82,11 @@ func (c *Config) loadTLS() (*tls.Config, error) {
 	return config, nil
 }
 
-// readText reads UTF-8, with or without a byte order mark, and with any line ends.
+// readText reads a UTF-8 file, drops its byte order mark, and normalizes its line endings.
 func readText(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
 	text := string(content)
-	// UTF-16 without a mark is valid UTF-8, but has zeros.
+	// UTF-16 without a byte order mark can be valid UTF-8, but contains zero bytes.
 	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
 		return nil, fmt.Errorf("%s is not text in UTF-8; save it as UTF-8", path)
 	}
@@ -96,8 +96,8 @@ func readText(path string) ([]byte, error) {
 // unquote removes the white space and the quotes that "docker --env-file" passes on.
 func unquote(text string) string { return strings.Trim(text, " \t\r\n\"'“”‘’") }
 
-// absolute lets a file be read again after a change of directory. [filepath.Abs] would take ".." back through
-// a symbolic link, which the system does not.
+// absolute makes a path independent of the working directory. [filepath.Abs] would resolve ".." wrongly if that
+// directory was reached through a symbolic link.
 func absolute(path string) string {
 	directory, err := os.Getwd()
 	if err == nil {
@@ -109,7 +109,7 @@ func absolute(path string) string {
 	return filepath.Join(directory, path)
 }
 
-// expandPath does what a shell would have done. An unset variable stays, so that the error shows it.
+// expandPath expands ~ and environment variables. An unset variable stays in the path, so that the error shows it.
 func expandPath(path string) string {
 	if _, err := os.Stat(path); err == nil {
 		return path

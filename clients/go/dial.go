@@ -58,7 +58,6 @@ func (k *Keeper) dial(ctx context.Context, address string) (*connection, error) 
 	return c, nil
 }
 
-// carry reads and writes the frames of a connection until it ends.
 func (k *Keeper) carry(c *connection, stream io.ReadWriter) {
 	k.spawn(func() { c.close(c.readFrom(stream)) })
 	k.spawn(func() { c.close(c.writeTo(stream)) })
@@ -79,7 +78,8 @@ func isClosedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.As(err, &ofSocket)
 }
 
-// ownExpiry explains a refusal, for which a node gives no reason. It returns nil unless the certificate has expired.
+// ownExpiry returns an error if the client's certificate has expired, because a node refuses it without giving a
+// reason.
 func ownExpiry(config *tls.Config) error {
 	if config == nil || len(config.Certificates) == 0 {
 		return nil

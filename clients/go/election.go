@@ -19,25 +19,26 @@ type Election struct {
 // Election returns the election of this name.
 func (k *Keeper) Election(name string) *Election { return &Election{k, name} }
 
-// Campaign waits until this program leads, as [Keeper.Lock] waits for a lock. Release the leadership to resign.
+// Campaign waits until this program is the leader, as [Keeper.Lock] waits for a lock. Release the returned Lock to
+// resign.
 func (e *Election) Campaign(ctx context.Context, value string, options ...Option) (*Lock, error) {
 	claim := &wire.AcquireRequest{Names: []string{e.name}, Mode: wire.ClaimMode_CLAIM_MODE_EXCLUSIVE, Data: value}
 	return e.keeper.hold(ctx, claim, terms{isCandidate: true}, options)
 }
 
-// Lead calls work each time this program becomes the leader. The work must return when its context ends.
-// After a loss, Lead waits for that and campaigns again, through outages of any length.
+// Lead calls work each time this program becomes the leader. The work must return when its context ends. After losing
+// the leadership, Lead waits for the work to return and campaigns again, through outages of any length.
 //
-// If the work returns while this program leads, Lead resigns and returns the work's error. It also returns
-// when ctx ends, the keeper is closed, or the cluster refuses the campaign.
+// If the work returns while this program leads, Lead resigns and returns the work's error. It also returns when ctx
+// ends, the keeper is closed, or the cluster refuses the campaign.
 func (e *Election) Lead(ctx context.Context, value string, work func(context.Context, *Lock) error, options ...Option) error {
 	campaign := func() (*Lock, error) { return e.Campaign(ctx, value, options...) }
 	return e.keeper.serveTerms(ctx, "the campaign for", e.name, campaign, work)
 }
 
-// serveTerms acquires again after each loss. It is the loop of [Election.Lead] and [Group.Stay].
+// serveTerms runs work under a claim, and acquires the claim again after each loss.
 func (k *Keeper) serveTerms(ctx context.Context, subject, name string, acquire func() (*Lock, error), work func(context.Context, *Lock) error) error {
-	var failing *cadence // It is set after an attempt that has failed.
+	var failing *cadence // nil unless the last attempt failed
 	for failures := 0; ; failures++ {
 		lock, err := acquire()
 		if err == nil {
@@ -73,8 +74,8 @@ func (e *Election) Leader(ctx context.Context) (*Holder, error) {
 	return &holders[0], nil
 }
 
-// Observe yields the leader, and then each later one; nil while there is none. It continues through
-// outages, and after a long one skips to the present. An error, such as the end of ctx, is the last item.
+// Observe yields the current leader and each later one, or nil while there is none. It continues through outages, and
+// skips to the present after a long one. An error, such as the end of ctx, is the last item.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[*Holder, error] {
 	return func(yield func(*Holder, error) bool) {
 		var leader *Holder

@@ -10,7 +10,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// The causes of errors, for [errors.Is].
+// Errors wrap these causes. Test for them with [errors.Is].
 var (
 	// ErrLocked means that a call which does not wait could not be granted at once.
 	ErrLocked = errors.New("held by somebody else")
@@ -24,17 +24,17 @@ var (
 	ErrUnavailable = errors.New("the cluster is unavailable")
 	// ErrClosed means that [Keeper.Close] has been called.
 	ErrClosed = errors.New("the keeper is closed")
-	// ErrNoResult means that the work of [Once] has run, and that its result can't be returned. It also reports
-	// a scheduled run that was interrupted.
+	// ErrNoResult means that the work of [Once] has run, but its result can't be returned. It also reports an
+	// interrupted scheduled run.
 	ErrNoResult = errors.New("there is no result")
-	// ErrMissed means that a scheduled run was skipped, or is held up.
+	// ErrMissed means that a scheduled run was skipped or cannot start.
 	ErrMissed = errors.New("a run is missed")
 )
 
-// Code is the reason for a refusal, as RefusalCode in the contract names it.
+// Code is the reason for a refusal. Its values are those of RefusalCode in lockkeeper.proto.
 type Code string
 
-// The most frequent refusals, for [errors.Is].
+// These are the most frequent refusals. Test for them with [errors.Is].
 const (
 	ErrInvalid          Code = "INVALID"
 	ErrConflict         Code = "CONFLICT"
@@ -46,7 +46,7 @@ const (
 
 func (c Code) Error() string { return string(c) }
 
-// Outcome says what became of the work of a call.
+// Outcome says whether a call, or the work that it ran, took effect.
 type Outcome string
 
 const (
@@ -62,9 +62,10 @@ const (
 type Error struct {
 	Outcome Outcome
 	Err     error
-	// fromWork is true if Err came from the caller's function, so Outcome describes no single step.
+	// fromWork is true if Err came from the caller's work function, rather than from an operation of this package.
 	fromWork bool
-	// isDeclared marks the result of DidNothing, and fromOnce ends the reach of that declaration.
+	// isDeclared marks an error from DidNothing. fromOnce marks an error from Once or Schedule: a DidNothing inside it
+	// does not apply to outer work.
 	isDeclared, fromOnce bool
 }
 
@@ -86,10 +87,10 @@ func OutcomeOf(err error) Outcome {
 	return report.Outcome
 }
 
-// mayHaveTakenEffect reports whether err contains a step that is done, or whose outcome is unknown.
+// mayHaveTakenEffect reports whether err wraps the error of an operation whose outcome is Done or Unknown.
 func mayHaveTakenEffect(err error) bool { return reportsEffect(err, nil) }
 
-// reportsEffect ignores the steps that are in other.
+// reportsEffect is like mayHaveTakenEffect, but ignores errors that other also wraps.
 func reportsEffect(err, other error) bool {
 	switch err := err.(type) {
 	case *Error:
@@ -102,7 +103,8 @@ func reportsEffect(err, other error) bool {
 	return false
 }
 
-// ended is the error of a call whose context has ended. In an errgroup, the cause is the error of another call.
+// ended returns the error for a call whose context has ended. If the cause is another call's error, as in an errgroup,
+// only its text is kept.
 func ended(ctx context.Context) error {
 	switch cause := context.Cause(ctx); {
 	case cause == ctx.Err():
@@ -114,7 +116,7 @@ func ended(ctx context.Context) error {
 	}
 }
 
-// isReport reports whether err has an outcome, a code or a cause of this package.
+// isReport reports whether err wraps an error of this package.
 func isReport(err error) bool {
 	causes := []error{ErrLocked, ErrLost, ErrReleased, ErrUnavailable, ErrClosed, ErrNoResult}
 	return errors.As(err, new(*Error)) || codeOf(err) != "" ||
@@ -140,7 +142,6 @@ func refused(refusal *wire.Refusal) error {
 	return failure(NotDone, "%w: %s", code, refusal.Message)
 }
 
-// codeOf returns "" unless err is a refusal.
 func codeOf(err error) (code Code) {
 	errors.As(err, &code)
 	return code

@@ -9,7 +9,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// Group shows who has joined. A member whose session ends has left.
+// Group is a set of members that everybody can list. A member leaves when its session ends.
 type Group struct {
 	keeper *Keeper
 	name   string
@@ -18,14 +18,14 @@ type Group struct {
 // Group returns the group of this name.
 func (k *Keeper) Group(name string) *Group { return &Group{k, name} }
 
-// Join joins at once, with a value that others can read. Release the membership to leave.
+// Join adds a member without waiting, with a value that others can read. Release the returned Lock to leave.
 func (g *Group) Join(ctx context.Context, value string, options ...Option) (*Lock, error) {
 	claim := &wire.AcquireRequest{Names: []string{g.name}, Mode: wire.ClaimMode_CLAIM_MODE_MEMBER, Data: value}
 	return g.keeper.hold(ctx, claim, terms{}, options)
 }
 
-// Stay joins, and joins again after each loss, through outages of any length. It leaves and returns an error
-// when ctx ends, the keeper is closed, or the cluster refuses the member.
+// Stay joins the group, and joins again whenever the membership is lost, through outages of any length. It leaves and
+// returns an error when ctx ends, the keeper is closed, or the cluster refuses the member.
 func (g *Group) Stay(ctx context.Context, value string, options ...Option) error {
 	join := func() (*Lock, error) { return g.Join(ctx, value, options...) }
 	err := g.keeper.serveTerms(ctx, "the membership of", g.name, join, func(term context.Context, _ *Lock) error {
@@ -43,14 +43,14 @@ func (g *Group) Members(ctx context.Context) ([]Holder, error) {
 	return g.keeper.holders(ctx, g.name, wire.ClaimRole_CLAIM_ROLE_MEMBER)
 }
 
-// Observe yields the members now, and whenever they have changed. Changes in quick succession may come as one.
-// It continues through outages. An error, such as the end of ctx, is the last item.
+// Observe yields the current members, and again after each change. Changes in quick succession may be merged. It
+// continues through outages. An error, such as the end of ctx, is the last item.
 func (g *Group) Observe(ctx context.Context) iter.Seq2[[]Holder, error] {
 	return func(yield func([]Holder, error) bool) {
-		var last []Holder // It is nil only before the first item.
+		var last []Holder // nil only before the first item
 		var listErr error
 		err := g.keeper.watch(ctx, g.name, func(*wire.WatchResponse) bool {
-			// The state in a response has only the first members.
+			// List the members, because a watch response has only the first few.
 			members, err := g.keeper.list(ctx, g.name, wire.ClaimRole_CLAIM_ROLE_MEMBER)
 			if listErr = err; err != nil || (last != nil && slices.Equal(members, last)) {
 				return err == nil

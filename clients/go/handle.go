@@ -17,29 +17,28 @@ type grant struct {
 	permits []uint32
 }
 
-// handle is the session's side of a [Lock]. Its methods need session.mu.
+// handle is the session's side of a [Lock]. Its methods require session.mu.
 type handle struct {
 	grant
 	session   *session
-	claim     *wire.AcquireRequest // is nil after TryLockAny
+	claim     *wire.AcquireRequest // nil for a lock from TryLockAny
 	owner     string
 	lockDelay time.Duration
 	grantedAt time.Duration
 	ctx       context.Context
 	cancel    context.CancelCauseFunc
-	// requested is closed under session.mu.
 	requested      chan struct{}
-	isWorking      atomic.Bool // is true while work runs that the client has called
+	isWorking      atomic.Bool // true while a work function runs under this lock
 	hasLentContext atomic.Bool
 
-	// session.mu guards these.
+	// session.mu guards the fields below.
 	hold           *hold
-	older, newer   *handle // link the handles of a reentrant lock
+	older, newer   *handle // the neighbouring handles of a reentrant lock
 	maxHold        time.Duration
 	progressAt     time.Duration
 	final          State
 	cause          error
-	hasBegun       bool // is true once the client has called work
+	hasBegun       bool // true once a work function has been called
 	releaseRequest *wire.ClaimNotice
 }
 
@@ -68,10 +67,10 @@ func (s *session) newHandle(r *request, g grant) *handle {
 	return l
 }
 
-// isLive asks the clock, because a timer may be late.
+// isLive reports whether the lock is still held. It checks the clock itself, because a timer may be late.
 func (l *handle) isLive() bool { return l.hasName() && l.final == "" }
 
-// hasName is also true for a handle that a close has ended, until the program releases it.
+// hasName reports whether the handle still holds its names. After Close, it does until the program releases it.
 func (l *handle) hasName() bool {
 	if l.session.isOver() || (l.final != "" && !l.isKept()) {
 		return false

@@ -10,28 +10,28 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// hold is what the handles of one token share. Only a claim with an owner or a maximum hold has one.
-// It lasts until the last release is answered, and session.mu guards it.
+// hold is the state that all handles of one token share. It exists only for a claim with an owner or a maximum hold,
+// and lasts until the last release is answered. session.mu guards it.
 type hold struct {
 	token     uint64
 	names     []string
 	owner     string
 	lockDelay time.Duration
-	// limited has the handles with a maximum hold.
 	limited []*handle
-	// unanswered counts the requests in progress that change how often the claim is held.
+	// unanswered counts the pending requests that reenter or release the claim.
 	unanswered int
-	// overdue is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
-	// yet to be sent, and freed is closed when all are answered.
+	// overdue is the loss error, set once a maximum hold is exceeded. owed then counts the releases left to send, and
+	// freed is closed when all are answered.
 	overdue error
 	owed    int
 	freed   chan struct{}
-	// keptUntil is set if the cluster has refused the cooldown. The claim itself keeps others out until then.
+	// keptUntil is set if the cluster has refused the cooldown. The client then keeps the claim until this time
+	// instead.
 	keptUntil time.Duration
 }
 
-// ReportProgress restarts the timer of [MaxHold], so that work keeps its lock for as long as it makes progress.
-// It returns what [Lock.Err] returns, and does nothing else without a limit.
+// ReportProgress restarts the timer of [MaxHold], if there is one, so that work keeps its lock for as long as it makes
+// progress. It returns what [Lock.Err] returns.
 func (l *Lock) ReportProgress() error {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
@@ -46,7 +46,6 @@ func (l *Lock) ReportProgress() error {
 	return nil
 }
 
-// holdOf returns the hold of the handle's token, and begins it if this is the first handle.
 func (s *session) holdOf(l *handle) *hold {
 	if s.holds[l.token] == nil {
 		s.holds[l.token] = &hold{token: l.token, names: l.names, owner: l.owner, lockDelay: l.lockDelay}
@@ -60,7 +59,7 @@ func (h *hold) isReenteredBy(wanted *wire.AcquireRequest) bool {
 		!slices.ContainsFunc(wanted.Names, func(name string) bool { return !slices.Contains(h.names, name) })
 }
 
-// checkLimits returns how long it is until the next maximum hold passes.
+// checkLimits ends the overdue holds, and returns the time until the next one is due.
 func (s *session) checkLimits() time.Duration {
 	next := time.Duration(math.MaxInt64)
 	for _, h := range s.holds {
@@ -70,7 +69,7 @@ func (s *session) checkLimits() time.Duration {
 	return next
 }
 
-// checkLimit ends the hold if the limit of one of its handles has passed. Otherwise it returns the time that is left.
+// checkLimit ends the hold if one of its handles has exceeded its maximum hold. Otherwise it returns the time left.
 func (s *session) checkLimit(h *hold) time.Duration {
 	left := time.Duration(math.MaxInt64)
 	for _, l := range h.limited {
@@ -84,7 +83,7 @@ func (s *session) checkLimit(h *hold) time.Duration {
 	return left
 }
 
-// endOverdue loses all handles of the hold, also those whose grant is on its way, and frees the claim.
+// endOverdue marks all handles of the hold as lost, withdraws its pending reentrant acquires, and frees the claim.
 func (s *session) endOverdue(h *hold, reason error) {
 	h.overdue, h.freed = lossOf(h.names, h.token, reason), make(chan struct{})
 	s.overdueHolds.add(h.owner, h)
@@ -109,8 +108,8 @@ func (h *hold) await(r *request) {
 	h.unanswered++
 }
 
-// advance sends the releases that are owed, or forgets a hold that has ended. Only the last release of a claim
-// starts a cooldown, so these wait for each request that has none and could be performed after them.
+// advance sends the releases that are owed, or forgets a hold that has ended. It first waits for the hold's pending
+// requests, because only the claim's last release starts a cooldown.
 func (s *session) advance(h *hold) {
 	switch {
 	case h.unanswered > 0 || now() < h.keptUntil:
@@ -134,7 +133,8 @@ func (s *session) cooldownOf(h *hold) time.Duration {
 	return min(s.lease.margin()+h.lockDelay, keptMax)
 }
 
-// answered counts the reply to a request of the hold. After a refused cooldown, the release is still owed.
+// answered handles the reply to one of the hold's requests. If the cooldown was refused, the release must be sent
+// again.
 func (s *session) answered(h *hold, r *request, refusal error) {
 	h.unanswered--
 	isStillHeld := refusal != nil && codeOf(refusal) != "NOT_HELD"

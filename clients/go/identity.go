@@ -8,14 +8,15 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// identity tells clusters apart. An address that was only learned from a cluster may lead to another one later, or
-// on this machine, and that one would grant the same locks. The zero identity accepts every cluster.
+// identity tells clusters apart. An address learned from one cluster may lead to a different cluster, which would grant
+// the same locks again. The zero identity accepts every cluster.
 type identity struct {
 	id       string
-	founding uint64 // is 0 if it is not known
+	founding uint64 // 0 if unknown
 }
 
-// updated keeps the founding if a topology of the same cluster has none.
+// updated returns the identity that a topology shows. It keeps the known founding id if the same cluster's topology has
+// none.
 func (i identity) updated(id string, topology *wire.Topology) identity {
 	if id != i.id {
 		return identity{id, topology.GetFoundingId()}
@@ -35,7 +36,8 @@ func (i identity) check(id string, topology *wire.Topology) error {
 	return nil
 }
 
-// verifyRefusal returns the error of a hello, or one without a code if another cluster may have refused it for good.
+// verifyRefusal checks which cluster refused a hello. If it may be the wrong one, the returned error has no code, so
+// the refusal is not final.
 func (i identity) verifyRefusal(ctx context.Context, c *connection, refusal error) error {
 	switch code := codeOf(refusal); {
 	case i.id == "" || code == "" || code.isTransient() || code.isDenial():
@@ -47,7 +49,8 @@ func (i identity) verifyRefusal(ctx context.Context, c *connection, refusal erro
 	switch err := c.unary(ctx, "GetStatus", &wire.GetStatusRequest{}, &status); {
 	case err == nil:
 		return cmp.Or(i.check(status.ClusterId, status.Topology), refusal)
-	// A cluster in which this client has no role does not know its session either.
+	// Without access to the status, trust the refusal, unless it ends the session: a foreign cluster would not know the
+	// session either.
 	case codeOf(err).isDenial() && !codeOf(refusal).endsSession():
 		return refusal
 	default:

@@ -1,6 +1,6 @@
 package lockkeeper
 
-// index has a set of values for each key, and no key without a value.
+// index is a multimap. A key is removed with its last value.
 type index[K, V comparable] map[K]map[V]struct{}
 
 func (i index[K, V]) add(key K, value V) {

@@ -1,9 +1,9 @@
-// Package lockkeeper is the client of a Lockkeeper cluster: locks, semaphores, elections, groups, schedules, and
-// work that is done once.
+// Package lockkeeper is the client of a Lockkeeper cluster: locks, semaphores, elections, groups, schedules, and work
+// that is done once.
 //
-// Everything that is granted is a [Lock]. Its context is cancelled before the cluster can grant it to
-// somebody else, and its fencing token lets a resource refuse a holder that was frozen meanwhile: see
-// package sqlguard. [OutcomeOf] says whether a call that failed had an effect.
+// Everything that is granted is a [Lock]. Its context is cancelled before the cluster can grant it to somebody else,
+// and its fencing token lets a resource refuse a holder that was frozen meanwhile: see package sqlguard. [OutcomeOf]
+// says whether a failed call had an effect.
 //
 // All types are safe for concurrent use.
 package lockkeeper
@@ -22,17 +22,17 @@ import (
 // If the session is lost, so are its locks, and the next call opens a new one. A program needs one Keeper.
 type Keeper struct {
 	config     Config
-	ctx        context.Context // ends when Close is called
+	ctx        context.Context // cancelled by Close
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 	reports    reports
 
 	mu      sync.Mutex
 	route   route
-	current *session // is nil before the first use
+	current *session // nil before the first use
 }
 
-// Connect opens a session, unless [Config.Lazy] is set. The context limits only the connecting.
+// Connect returns a keeper, and opens its session unless [Config.Lazy] is set. The context limits only this call.
 func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	if err := config.complete(ctx); err != nil {
 		return nil, err
@@ -55,13 +55,13 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Close ends all waits and memberships, and cancels the contexts of all locks. It frees no lock, permit or
+// Close ends all waits and memberships, and cancels the contexts of all locks. It does not free a lock, permit or
 // leadership that the program has not released.
 //
-// It waits for those releases for up to two seconds, except for the work that calls it, and as long for the cluster.
-// After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead], [Once] or
-// [Keeper.Schedule] runs, and for up to five minutes for any other [Lock]. If the process ends first, the locks
-// expire after the TTL. The keeper's goroutines end with the session. The error is always nil.
+// It waits up to two seconds for those releases (but not for the work that calls it), and up to two more for the
+// cluster. After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead], [Once] or
+// [Keeper.Schedule] runs, and for up to five minutes for any other [Lock]. If the process ends first, the locks expire
+// after the TTL. The keeper's goroutines end with the session. The error is always nil.
 func (k *Keeper) Close() error {
 	k.close(false)
 	return nil
@@ -78,7 +78,7 @@ func (k *Keeper) close(freesAll bool) {
 	k.reports.flush()
 }
 
-// session needs k.mu.
+// session returns the current session, or starts a new one. The caller holds k.mu.
 func (k *Keeper) session() (*session, error) {
 	if k.ctx.Err() != nil {
 		return nil, notDone(ErrClosed)
@@ -89,7 +89,8 @@ func (k *Keeper) session() (*session, error) {
 	return k.current, nil
 }
 
-// connection waits until the session is attached. Reads share its connection, and so follow it to a node that works.
+// connection waits until the session is attached, and returns its connection. Reads share it, and so fail over with the
+// session.
 func (k *Keeper) connection(ctx context.Context) (*connection, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -120,8 +121,8 @@ func (k *Keeper) spawn(task func()) {
 	k.goroutines.Go(func() { k.guard(task) })
 }
 
-// guard runs a task of the client's own. If it panics, the session can't be trusted to renew or to notice a loss,
-// so its locks and waits end, and it expires in the cluster. The task must unlock mu with defer.
+// guard runs an internal task. If the task panics, guard gives up the session, which can no longer be trusted to renew
+// itself or notice a loss. The task must unlock mu with defer.
 func (k *Keeper) guard(task func()) {
 	hasReturned := false
 	defer func() {

@@ -2,13 +2,13 @@ package lockkeeper
 
 import "time"
 
-// lease is what a client knows of its session's TTL. The cluster starts the TTL again when it commits a
-// renewal, which can't be before the renewal was sent. So a deadline that counts from the sending is never
-// later than the cluster's, however long the messages took.
+// lease is the client's estimate of how long its session stays alive. The cluster restarts the TTL when it commits a
+// renewal, and the client counts from when it sent the renewal. So the client's deadline is never later than the
+// cluster's.
 type lease struct {
 	ttl    time.Duration
 	sentAt time.Duration // when the newest acknowledged renewal was sent
-	// awakeAt is the time of the last tick, and longestGap the longest time between two since the last renewal.
+	// awakeAt is the time of the last tick. longestGap is the longest time between two ticks since the last renewal.
 	awakeAt, longestGap time.Duration
 }
 
@@ -17,7 +17,7 @@ func (l *lease) margin() time.Duration { return min(max(50*time.Millisecond, l.t
 
 func (l *lease) deadline() time.Duration { return l.sentAt + l.ttl - l.margin() }
 
-// renewAt is never far away, because renewals also show that the node is alive.
+// renewAt returns when the next renewal is due. The interval is capped, because renewals also detect a dead node.
 func (l *lease) renewAt() time.Duration { return l.sentAt + min(l.ttl/3, 5*time.Second) }
 
 func (l *lease) state() State {
@@ -43,7 +43,7 @@ func (l *lease) awake() {
 	l.awakeAt, l.longestGap = t, max(l.longestGap, t-l.awakeAt)
 }
 
-// pause returns how long this process has not run, if that was long enough to explain a loss, and otherwise 0.
+// pause returns how long this process was paused, or 0 if that was too short to explain a loss.
 func (l *lease) pause() time.Duration {
 	if gap := max(l.longestGap, now()-l.awakeAt); gap >= l.ttl/3 {
 		return gap

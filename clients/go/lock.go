@@ -15,7 +15,7 @@ type State string
 const (
 	// Held means that the session was renewed on time.
 	Held State = "held"
-	// Unsure means that renewals are late. The lock is still held, but begin nothing long.
+	// Unsure means that renewals are late. The lock is still held, but do not start long work.
 	Unsure State = "unsure"
 	// Lost means that somebody else may hold the lock now, or soon. It is final.
 	Lost State = "lost"
@@ -23,11 +23,11 @@ const (
 	Released State = "released"
 )
 
-// Lock is something that was granted: a lock, permits, a leadership or a membership.
+// Lock is a granted claim: a lock, permits, a leadership or a membership.
 type Lock struct {
 	grant
 	*handle
-	sentinel *sentinel // is nil if no logger would be told that the Lock was dropped
+	sentinel *sentinel // warns if the Lock is dropped; may be nil
 }
 
 // Names returns the names that are held, sorted.
@@ -36,18 +36,19 @@ func (l *Lock) Names() []string { return slices.Clone(l.names) }
 // Token returns the fencing token, which is greater than every token granted before it. Send it with every write.
 func (l *Lock) Token() uint64 { return l.token }
 
-// PermitNumbers returns which permits of a semaphore these are, from 0. No other holder has the same.
+// PermitNumbers returns the numbers of the semaphore's permits that are held, counted from 0. No two holders share a
+// number.
 func (l *Lock) PermitNumbers() []uint32 { return slices.Clone(l.permits) }
 
-// Context is cancelled when the lock is lost or released, or the keeper is closed; [context.Cause] says why. That is before anybody
-// else is granted the lock, unless this process was stopped or an operator took the lock by force.
-// It has the values of the context in which the lock was acquired, but not its deadline.
+// Context returns a context that is cancelled when the lock is lost or released, or the keeper is closed;
+// [context.Cause] says why. This happens before anybody else is granted the lock, unless this process was stopped or an
+// operator took the lock by force. It has the values of the acquiring context, but not its deadline.
 func (l *Lock) Context() context.Context {
 	l.hasLentContext.Store(true)
 	return l.ctx
 }
 
-// State asks the clock, so it is right even if this process has just been frozen.
+// State returns the lock's state. It checks the clock, so it is right even if this process has just been frozen.
 func (l *Lock) State() State {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
@@ -77,7 +78,7 @@ func (l *Lock) ReleaseNote() string {
 	return l.releaseRequest.GetNote()
 }
 
-// Err returns nil while the lock is [Held] or [Unsure], and then why it is lost or released.
+// Err returns nil while the lock is [Held] or [Unsure], and afterwards the reason why it ended.
 func (l *Lock) Err() error {
 	l.State()
 	l.session.mu.Lock()
@@ -94,8 +95,8 @@ func (l *Lock) Update(ctx context.Context, value string) error {
 	return l.session.keeper.change(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Update{Update: update}})
 }
 
-// Release cancels the lock's context and releases it. It waits for the cluster for at most ConnectTimeout;
-// the keeper goes on trying after that. It may be called more than once.
+// Release cancels the lock's context and releases the lock. It waits for the cluster for at most ConnectTimeout; the
+// keeper keeps trying after that. It may be called more than once.
 //
 // The only error is [ErrLost]: the lock was lost earlier, so it may not have covered all of the work.
 func (l *Lock) Release() error {
@@ -123,7 +124,7 @@ func (l *Lock) releaseIfHeld() *request {
 	return l.release(&wire.ReleaseRequest{})
 }
 
-// bind returns a context for work that ends with ctx, and with the lock. Call the function when the work has returned.
+// bind returns a context for work, which ends when ctx or the lock does. Call the returned function after the work.
 func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
 	bound, cancel := context.WithCancelCause(context.WithValue(ctx, underKey{}, &under{l.handle, locksOf(ctx)}))
 	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
@@ -134,7 +135,7 @@ func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
 	}
 }
 
-// under lists the locks with which a context ends, innermost first.
+// under is a linked list of the locks that a context is bound to, innermost first.
 type under struct {
 	lock  *handle
 	outer *under
@@ -147,8 +148,8 @@ func locksOf(ctx context.Context) *under {
 	return locks
 }
 
-// withOnlyLosses returns a context that has the values of ctx, and is cancelled with it only once a lock of ctx is lost.
-// The cause of ctx would not tell that if its caller has hung up first. Call the function when the work has returned.
+// withOnlyLosses returns a copy of ctx that ignores its cancellation, unless a lock that ctx is bound to is lost. It
+// watches those locks, because ctx may already have ended for another cause. Call the returned function after the work.
 func withOnlyLosses(ctx context.Context) (context.Context, func()) {
 	detached, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	for each := locksOf(ctx); each != nil; each = each.outer {
@@ -156,7 +157,7 @@ func withOnlyLosses(ctx context.Context) (context.Context, func()) {
 		stop := context.AfterFunc(held, func() {
 			if loss := context.Cause(held); errors.Is(loss, ErrLost) {
 				select {
-				case <-ctx.Done(): // This never comes if the program itself has detached ctx from the lock.
+				case <-ctx.Done(): // This never fires if the program has detached ctx from the lock.
 					cancel(loss)
 				case <-detached.Done():
 				}

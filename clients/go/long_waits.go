@@ -19,15 +19,14 @@ type longWaits struct {
 	isReading bool
 }
 
-// longWait lasts for as long as any acquire has waited long for its name.
+// longWait is the reporting state of one name. It exists while any acquire of that name has waited longer than a TTL.
 type longWait struct {
 	cadence
 	isDenied bool
-	// request speaks for all that wait: it is the oldest, and a candidate only if all are.
+	// request is the waiter to report on: the oldest one, preferably not an election candidate.
 	request *request
 }
 
-// checkWaits starts one read for each name whose report is due.
 func (s *session) checkWaits() {
 	waits := &s.longWaits
 	if waits.isReading || now() < waits.checkAt {
@@ -75,10 +74,10 @@ func (s *session) isRefused(r *request) bool {
 	return r.refusal != nil && (r.isPostponed || now()-r.refusedAt < 2*s.tickInterval())
 }
 
-// isWaitingOffer reports whether r only waits until its job is due.
+// isWaitingOffer reports whether r is a schedule's acquire that is merely waiting for its next run.
 func (s *session) isWaitingOffer(r *request) bool { return r.claim.Schedule != nil && !s.isRefused(r) }
 
-// reportWaits reads one name after the other, and no more once the cluster has failed to reply.
+// reportWaits reads each name and logs why its acquire waits. After one read has failed, it skips the remaining reads.
 func (s *session) reportWaits(due map[string]*longWait) {
 	defer s.locked(func() { s.longWaits.isReading = false })
 	var own map[string][]*handle
@@ -145,14 +144,15 @@ func (s *session) readName(name string) (*wire.NameState, error) {
 	return response.Name, err
 }
 
-// reportWait gets the handles on the name that are older than the wait. The state is nil if it could not be read.
+// reportWait logs why an acquire waits. older has this session's handles that held the name before the wait. state is
+// nil if it could not be read.
 func (s *session) reportWait(name string, wait *longWait, older []*handle, state *wire.NameState, outage error) {
 	r, reports := wait.request, &s.keeper.reports
 	head := fmt.Sprintf("still waiting for %q after %v: ", name, rounded(now()-r.since))
 	older = slices.DeleteFunc(older, func(l *handle) bool { return s.locks[l.token] == nil })
 	isStandby := r.isCandidate && len(state.GetHolders()) > 0 && state.Holders[0].SessionId != s.id
 	reason := state.GetWaitReason()
-	// Tasks that share a semaphore take turns.
+	// Do not warn about waiting for this program's own permits, which is normal.
 	mayWaitForOwn := len(older) > 0 && r.claim.Mode != wire.ClaimMode_CLAIM_MODE_PERMITS
 	switch {
 	case s.isWaitingOffer(r):
@@ -162,10 +162,10 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 	case mayWaitForOwn && reason.WaitsForOwnHold:
 		reports.always(head + reason.Text)
 	case isStandby:
-	case r.isCandidate && s.id == 0: // Lead opens one session after another, and spaces its own reports.
+	case r.isCandidate && s.id == 0: // Lead already reports its failures to connect.
 	case s.isRefused(r):
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, r.refusal))
-	case wait.isDenied && r.isCandidate: // It is probably a standby.
+	case wait.isDenied && r.isCandidate: // Probably a standby, so do not warn.
 		reports.add(slog.LevelInfo, head+"this client may not read the name")
 	case wait.isDenied:
 		reports.add(slog.LevelWarn, head+"this client may not read the name")
@@ -173,7 +173,7 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, outage))
 	case reason == nil:
 		reports.add(slog.LevelWarn, head+"the node gives no reason")
-	case reason.Name == name: // Another name of the claim has its own report.
+	case reason.Name == name: // The claim's other names get their own reports.
 		reports.add(slog.LevelWarn, head+reason.Text)
 	}
 }

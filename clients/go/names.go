@@ -18,7 +18,7 @@ type ClaimInfo struct {
 	Owner string
 }
 
-// NameInfo is the state of a name. Each list has the first 100 claims, and the next waiter comes first.
+// NameInfo is the state of a name. Each list has at most 100 claims, and Waiters begins with the next in line.
 type NameInfo struct {
 	Name                                  string
 	Holders, Waiters, Members             []ClaimInfo
@@ -31,11 +31,11 @@ type WatchEvent struct {
 	Kind string
 	// State is nil unless Kind is "state".
 	State *NameInfo
-	// Claim is as it is after the change.
+	// Claim is the claim's state after the change.
 	Claim ClaimInfo
 }
 
-// The keys are the numbers of the contract.
+// The keys are the enum values of lockkeeper.proto.
 var (
 	modeWords   = map[wire.ClaimMode]string{1: "exclusive", 2: "shared", 3: "permits", 4: "member", 5: "once", 6: "once", 7: "exclusive"}
 	changeWords = map[wire.ChangeKind]string{1: "queued", 2: "granted", 3: "updated", 4: "left"}
@@ -86,8 +86,8 @@ func (k *Keeper) List(ctx context.Context, prefix string) iter.Seq2[*NameInfo, e
 	}
 }
 
-// Watch yields the state of a name, and then each change of it. It continues through outages. If one may have
-// hidden some changes, the state comes again. An error, such as the end of ctx, is the last item.
+// Watch yields the state of a name, and then each change. It continues through outages, and yields the state again if
+// it may have missed changes. An error, such as the end of ctx, is the last item.
 func (k *Keeper) Watch(ctx context.Context, name string) iter.Seq2[WatchEvent, error] {
 	return func(yield func(WatchEvent, error) bool) {
 		err := k.watch(ctx, name, func(response *wire.WatchResponse) bool {

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// Markers stand for a result in all clients. They are not JSON, so that none mistakes them for one.
+// The clients of all languages store these markers in place of a result. They are not JSON, so they can't be mistaken
+// for one.
 const (
 	markerDone    = "(done)"
 	markerUnknown = "(unknown)"
@@ -25,29 +26,29 @@ const (
 type OnceOptions struct {
 	// TTL is how long the result is stored for later callers, up to 31 days.
 	TTL time.Duration
-	// Fingerprint identifies the work. While the key is in use with another one, the error is [ErrConflict].
+	// Fingerprint identifies the work. If the key is in use with a different fingerprint, the error is [ErrConflict].
 	Fingerprint string
-	// LockDelay is how long nobody takes over if the caller that runs the work is lost. That gives it time
-	// to reconnect and store its result. The default is the TTL of the session.
+	// LockDelay is how long other callers wait before they take over from a caller that has lost its session. It gives
+	// that caller time to reconnect and store its result. The default is the session's TTL.
 	LockDelay time.Duration
-	// Repeatable lets the next caller repeat work whose caller was lost or that has failed, unless its error
-	// contains an [Error] whose outcome is [Done] or [Unknown].
+	// Repeatable lets the next caller repeat work that has failed or lost its session, unless the work's error wraps an
+	// [Error] whose outcome is [Done] or [Unknown].
 	Repeatable bool
-	// MaxHold limits the work as the option [MaxHold] limits a lock. At the limit the key becomes unknown, unless
-	// the work is repeatable. Work that returns later still stores its result, as after any loss.
+	// MaxHold limits the work as the option [MaxHold] limits a lock. At the limit, the outcome becomes [Unknown],
+	// unless the work is repeatable. Work that returns later still stores its result.
 	MaxHold time.Duration
 }
 
-// Once runs work unless it has been done for this key. The first caller runs it, callers that come meanwhile
-// wait, and all get the result as it was stored: JSON of at most 16 KiB, which clients in other languages share.
+// Once runs work unless it has been done for this key. The first caller runs it, concurrent callers wait, and all get
+// the stored result: JSON of at most 16 KiB, which clients in other languages share.
 //
-// Work that has begun runs again only if it has returned [DidNothing]. If it fails otherwise, panics or dies, others
-// get [ErrNoResult] with the outcome [Unknown]. If Once returns an error with the outcome [Done], do not repeat the
-// work. If this call ran it, the result is returned along with that error.
+// Work that has begun runs again only if it has returned [DidNothing]. If it fails otherwise, panics or dies, other
+// callers get [ErrNoResult] with the outcome [Unknown]. If Once returns an error with the outcome [Done], do not repeat
+// the work. If this call ran it, the result is returned along with that error.
 //
-// The context limits the wait. Work that has begun gets its values and its deadline, but only repeatable work is
-// cancelled with it: a caller that hangs up would otherwise make the key unknown. If it is the context of a lock, or of
-// work under one, the loss of that lock cancels any work.
+// The context limits the wait. The work inherits its values and deadline, but only repeatable work is cancelled with
+// it: a caller that hangs up would otherwise leave the outcome unknown. If ctx is bound to a lock, losing that lock
+// cancels the work in either case.
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
@@ -60,7 +61,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return decodeResult[T](key, stored.Data)
 	}
 
-	hasReturned, hasOutcome := false, false // Encoding the result can panic too.
+	hasReturned, hasOutcome := false, false // hasOutcome is separate, because encoding the result can panic too.
 	defer func() {
 		if !hasOutcome {
 			t.fail(ctx, hasReturned || !options.Repeatable)
@@ -111,7 +112,8 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	return value, failure(Done, "the work for %q is done, but JSON can't be decoded into its result type", key)
 }
 
-// withMaxHold adds a passed limit to err, because work often returns only the error of its context.
+// withMaxHold adds [ErrMaxHold] to err if the maximum hold ended the lock, because work often returns only its
+// context's error.
 func withMaxHold(err, loss error) error {
 	if !errors.Is(loss, ErrMaxHold) || errors.Is(err, ErrMaxHold) {
 		return err
@@ -119,7 +121,7 @@ func withMaxHold(err, loss error) error {
 	return fmt.Errorf("%w; %w", err, errors.Unwrap(loss))
 }
 
-// encodeResult returns a marker along with an error.
+// encodeResult returns JSON, or markerDone and an error if the value can't be stored.
 func encodeResult(value any) (string, error) {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
@@ -127,7 +129,7 @@ func encodeResult(value any) (string, error) {
 	if err := encoder.Encode(value); err != nil {
 		return markerDone, err
 	}
-	// The cluster takes U+FFFD for broken text, and JSON has another way to write it.
+	// Escape U+FFFD, which the cluster refuses as broken text.
 	data := strings.ReplaceAll(strings.ToValidUTF8(strings.TrimSpace(text.String()), "\ufffd"), "\ufffd", `\ufffd`)
 	if len(data) > resultBytesMax {
 		return markerDone, fmt.Errorf("%w: it has %d bytes, and %d fit; return less, such as an id", ErrLimit, len(data), resultBytesMax)
@@ -137,7 +139,7 @@ func encodeResult(value any) (string, error) {
 
 func decodeResult[T any](key, data string) (value T, err error) {
 	switch data {
-	case "": // This is TypeScript's undefined.
+	case "": // TypeScript stores undefined this way.
 	case markerUnknown:
 		err = unknownResult(key)
 	case markerDone:
@@ -152,7 +154,7 @@ func decodeResult[T any](key, data string) (value T, err error) {
 
 var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d[\d.eE+-]*`)
 
-// unmarshal puts a [json.Number] into values of type any if a float64 would round one of the integers.
+// unmarshal is like [json.Unmarshal], but uses [json.Number] if a float64 would round one of the integers.
 func unmarshal(data string, value any) error {
 	if !slices.ContainsFunc(stringOrNumber.FindAllString(data, -1), isRounded) || !json.Valid([]byte(data)) {
 		return json.Unmarshal([]byte(data), value)

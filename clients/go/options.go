@@ -15,7 +15,7 @@ type claimSettings struct {
 	*terms
 }
 
-// Shared lets other shared holders have the lock at the same time, as readers do.
+// Shared makes the lock a read lock, which other shared holders can hold at the same time.
 func Shared() Option {
 	return func(claim claimSettings) error {
 		if claim.Mode != wire.ClaimMode_CLAIM_MODE_UNSPECIFIED && claim.Mode != wire.ClaimMode_CLAIM_MODE_SHARED {
@@ -56,7 +56,7 @@ func MinHold(d time.Duration) Option {
 	}
 }
 
-// Label shows operators what the name is needed for.
+// Label shows operators what the claim is for.
 func Label(text string) Option {
 	return func(claim claimSettings) error {
 		claim.Label = text
@@ -73,7 +73,8 @@ func Owner(task string) Option {
 	}
 }
 
-// Reentrant grants a lock at once, with the same token, if its [Owner] holds it already. Release each Lock.
+// Reentrant grants a lock at once, with the same token, if its [Owner] already holds it. Each returned Lock must be
+// released.
 func Reentrant() Option {
 	return func(claim claimSettings) error {
 		claim.Reentrant = true
@@ -81,7 +82,7 @@ func Reentrant() Option {
 	}
 }
 
-// Priority lets a claim pass waiters with a lower one. It is from 0, the default, to 255.
+// Priority lets a claim overtake waiters with a lower priority. It ranges from 0, the default, to 255.
 func Priority(priority int) Option {
 	return func(claim claimSettings) error {
 		if priority < 0 || priority > 255 {
@@ -102,7 +103,7 @@ func MaxHold(d time.Duration) Option {
 	}
 }
 
-// terms are the settings of an acquire that the cluster does not learn.
+// terms has the settings of an acquire that are not sent to the cluster.
 type terms struct {
 	maxHold     time.Duration
 	isCandidate bool

@@ -8,14 +8,14 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// queuedMax keeps a loop over many locks from using up the slots of the session.
+// queuedMax limits the queued releases, so that they can't use up the session's slots.
 const queuedMax = 1024
 
-// ReleaseNoWait is like [Lock.Release], but returns when the release is queued. The keeper repeats it until it is
-// answered, and [Keeper.Close] finishes it. While 1,024 releases are queued, it waits as Release does.
+// ReleaseNoWait is like [Lock.Release], but returns once the release is queued. The keeper repeats the release until it
+// is answered, and [Keeper.Close] finishes it. While 1,024 releases are queued, it waits as Release does.
 //
-// It reports only a loss that is known by now. If the reply shows that the lock was taken by force, the state
-// becomes [Lost] later. Defer it first in the work of [Keeper.WithLock], and that does not wait either.
+// It reports only a loss that is already known. If the reply shows that the lock was taken by force, the state becomes
+// [Lost] later. To keep [Keeper.WithLock] from waiting for its release, defer this call at the start of the work.
 func (l *Lock) ReleaseNoWait() error {
 	s := l.session
 	s.mu.Lock()
@@ -27,14 +27,13 @@ func (l *Lock) ReleaseNoWait() error {
 	return l.Release()
 }
 
-// dequeue handles the result of a queued release.
 func (s *session) dequeue(l *handle, err error) {
 	l.correctIfLost(err)
 	close(s.queued[l])
 	delete(s.queued, l)
 }
 
-// awaitQueued waits for the releases that message must not pass, or until ctx ends. It unlocks mu meanwhile.
+// awaitQueued waits for the releases that message must not overtake, or until ctx ends. It unlocks mu meanwhile.
 func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest, t terms) error {
 	if s == nil || s.ctx.Err() != nil {
 		return nil
@@ -54,7 +53,7 @@ func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest
 		standIn.isResolved = true
 		delete(s.heldBack, standIn)
 	}()
-	// Another limit may pass meanwhile.
+	// Check again after waiting, because another hold may have become overdue.
 	for ; len(ahead) > 0 && s.ctx.Err() == nil && s.keeper.ctx.Err() == nil; ahead = s.overdueAhead(message) {
 		for _, answered := range ahead {
 			s.mu.Unlock()
@@ -75,7 +74,8 @@ func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest
 
 var errReleaseAhead = errors.New("it has not accepted an earlier release of this program")
 
-// overdueAhead keeps an owner from taking a lost claim again, and from a deadlock with it.
+// overdueAhead returns a channel for each overdue hold of the acquire's owner. The acquire waits for them, so that it
+// neither reenters a lost claim nor deadlocks with it.
 func (s *session) overdueAhead(message *wire.NumberedRequest) (ahead []chan struct{}) {
 	if owner := message.GetAcquire().GetOwner(); owner != "" {
 		for h := range s.overdueHolds[owner] {
@@ -85,12 +85,12 @@ func (s *session) overdueAhead(message *wire.NumberedRequest) (ahead []chan stru
 	return ahead
 }
 
-// mustFollow is needed because a request passes a release that has to be repeated, after BUSY or a failover.
-// Most acquires then just wait in the queue of the name, so they are sent at once.
+// mustFollow reports whether message must wait for a queued release, because it would overtake a release that is
+// retried. Most acquires can be sent at once, because they would just wait in the name's queue.
 func mustFollow(message *wire.NumberedRequest, released *handle) bool {
 	names := message.GetAcquireAny().GetNames()
 	if wanted := message.GetAcquire(); wanted != nil {
-		if wanted.Owner != "" && wanted.Owner == released.owner { // It could be refused with DEADLOCK.
+		if wanted.Owner != "" && wanted.Owner == released.owner { // The acquire could be refused with DEADLOCK.
 			return true
 		}
 		isAlike := wanted.Mode == released.claim.GetMode() && wanted.Capacity == released.claim.GetCapacity()

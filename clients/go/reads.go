@@ -23,11 +23,11 @@ func holderOf(claim *wire.ClaimState) *Holder {
 	return &Holder{claim.Data, claim.Token, cmp.Or(claim.Label, claim.SessionLabel)}
 }
 
-// watchOutage reports that an observer has had no response for ConnectTimeout, which a failover does not take.
+// watchOutage warns when a read or watch has failed for ConnectTimeout, which is longer than a failover takes.
 type watchOutage struct {
 	cadence
 	name  string
-	since time.Duration // is 0 while the watch works
+	since time.Duration // 0 while the watch works
 }
 
 func (o *watchOutage) report(k *Keeper, err error) {
@@ -39,7 +39,7 @@ func (o *watchOutage) report(k *Keeper, err error) {
 
 // read repeats attempt through outages, until it succeeds, is refused for good, or ctx ends.
 func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(context.Context, *connection) error) error {
-	// The connection outlasts Close while work runs.
+	// Cancel the read on Close, because the connection stays open while work runs.
 	open, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(k.ctx, cancel)()
@@ -52,7 +52,8 @@ func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(con
 			if err != nil && k.ctx.Err() != nil {
 				return notDone(ErrClosed)
 			}
-			// An expired token also ends the session's stream, whose next connection has a new one.
+			// Retry after ErrUnauthenticated: an expired token also ends the session's stream, which reconnects with a
+			// new token.
 			if code := codeOf(err); err == nil || (code != "" && code != ErrUnauthenticated && !code.isTransient()) {
 				return err
 			}
@@ -84,7 +85,7 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 	for restarts := 0; ; {
 		var page wire.ListClaimsResponse
 		err := k.unary(ctx, name, "ListClaims", request, &page)
-		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
+		if codeOf(err) == "NOT_HELD" { // The previous page's last claim has left, so start over.
 			holders, request.After = nil, 0
 			if restarts++; !sleep(ctx, backoff(restarts)) {
 				return nil, ended(ctx)
@@ -103,13 +104,14 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 	}
 }
 
-// watch passes on the state of a name and then its changes, from one node after another, until handle returns false.
+// watch passes the state of a name and then its changes to handle, until handle returns false. It survives failovers.
 func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.WatchResponse) bool) error {
 	request := &wire.WatchRequest{Name: name}
 	var history uint64
 	outage := watchOutage{name: name, since: now()}
 	return k.read(ctx, &outage, func(ctx context.Context, c *connection) error {
-		if c.history != history { // A cluster that has replaced the old one would accept its revision.
+		// Start over, because a cluster that has replaced the old one would misread the revision.
+		if c.history != history {
 			history, request.AfterRevision = c.history, nil
 		}
 		stream, err := c.open("Watch", request)

@@ -19,11 +19,11 @@ const (
 
 // reports passes lines to the program's logger in a goroutine of its own, because a logger may block or panic.
 type reports struct {
-	logger *slog.Logger // is nil if the program has none
+	logger *slog.Logger // nil if the program has none
 
 	mu      sync.Mutex
 	waiting []func()
-	drained chan struct{} // is nil while the goroutine does not run
+	drained chan struct{} // nil unless the goroutine runs
 }
 
 func (r *reports) add(level slog.Level, text string, args ...any) {
@@ -32,7 +32,7 @@ func (r *reports) add(level slog.Level, text string, args ...any) {
 	}
 }
 
-// always also warns a program that has no logger.
+// always logs a warning even if the program has no logger, by using [slog.Default].
 func (r *reports) always(text string) {
 	if r.logger != nil {
 		r.add(slog.LevelWarn, text)
@@ -41,7 +41,6 @@ func (r *reports) always(text string) {
 	}
 }
 
-// queue drops the line if the logger is far behind.
 func (r *reports) queue(write func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,7 +56,7 @@ func (r *reports) queue(write func()) {
 func (r *reports) drain() {
 	for write := r.next(); write != nil; write = r.next() {
 		func() {
-			defer func() { _ = recover() }() // A broken logger has nowhere to report to.
+			defer func() { _ = recover() }() // A logger's panic can't be reported anywhere.
 			write()
 		}()
 	}
@@ -87,10 +86,11 @@ func (r *reports) flush() {
 	}
 }
 
-// cadence spaces the reports of one trouble. The first is due at once.
+// cadence rate-limits the reports of one problem. The first report is due at once.
 type cadence struct{ nextAt, interval time.Duration }
 
-// isDue begins the next interval if it returns true. The intervals double from twice the TTL.
+// isDue reports whether to log now, and if so starts the next interval. The intervals double, starting at twice the
+// TTL.
 func (c *cadence) isDue(ttl time.Duration) bool {
 	if now() < c.nextAt {
 		return false
@@ -100,7 +100,6 @@ func (c *cadence) isDue(ttl time.Duration) bool {
 	return true
 }
 
-// reportIfStillWorking warns if the work under a lock that was just lost has not returned one TTL later.
 func (l *handle) reportIfStillWorking(reason error) {
 	k, lostAt := l.session.keeper, now()
 	time.AfterFunc(k.config.TTL, func() {
@@ -112,8 +111,8 @@ func (l *handle) reportIfStillWorking(reason error) {
 	})
 }
 
-// sentinel is collected after the [Lock] that alone refers to it. An object can have only one finalizer, and
-// that of the Lock belongs to the program.
+// sentinel detects a dropped [Lock] through a finalizer. It is a separate object, because the program may set the
+// Lock's only finalizer itself.
 type sentinel struct{ *handle }
 
 func newSentinel(l *handle) *sentinel {
@@ -122,7 +121,7 @@ func newSentinel(l *handle) *sentinel {
 	return s
 }
 
-// reportDropped spares a program that has taken the lock's context, because it may hold the lock through that.
+// reportDropped warns that a held Lock was garbage-collected, unless the program may still use it through its context.
 func (l *handle) reportDropped() {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()

@@ -12,22 +12,23 @@ import (
 const (
 	// acquiresMax leaves some of a session's 65,536 slots for releases.
 	acquiresMax = 64_512
-	// probesMax is how many of the requests that wait for room are repeated at a time.
+	// probesMax is how many requests are retried per tick after every node has refused them as BUSY.
 	probesMax = 32
 )
 
-// request is sent again with the same slot and seq until it is answered. The cluster performs it once.
+// request is a pending operation. It is resent with the same slot and seq until it is answered, and the cluster
+// performs it once.
 type request struct {
 	terms
 	message     *wire.NumberedRequest
-	claim       *wire.AcquireRequest // stays when the acquire is withdrawn
+	claim       *wire.AcquireRequest // kept when the acquire is withdrawn
 	since       time.Duration
-	refusal     error // is why the request was last postponed
+	refusal     error // why the request was last postponed
 	refusedAt   time.Duration
 	hold        *hold
 	encoded     []byte
-	values      context.Context // the caller's, for the context of a lock
-	queued      *handle         // is set for a release that no caller waits for
+	values      context.Context // supplies the values of the lock's context
+	queued      *handle         // set for a release that no caller waits for
 	order       uint64
 	isPostponed bool
 	needsRoom   bool
@@ -40,7 +41,7 @@ type result struct {
 	locks      []*Lock
 	reply      *wire.AcquireResponse
 	err        error
-	session    *session // has got the request, if any has
+	session    *session // the session that got the request, or nil
 	isRecorded bool
 }
 
@@ -58,17 +59,16 @@ func (r *request) resolve(with result) {
 	}
 }
 
-// slots numbers requests. A slot carries one at a time, and is used again so that the cluster remembers few.
+// slots assigns each request a slot and a seq. Slots are reused, because the cluster stores one reply per slot.
 type slots struct {
 	pending map[uint32]*request
-	seqs    []uint64 // the last seq of each slot, from slot 1
+	seqs    []uint64 // the last seq of each slot, starting with slot 1
 	free    []uint32
 	taken   uint64
-	// reentrant has the pending acquires that may take a claim again.
+	// reentrant has the pending reentrant acquires.
 	reentrant index[entry, *request]
 }
 
-// entry is the owner and the first name of a reentrant acquire.
 type entry struct{ owner, name string }
 
 func entryOf(claim *wire.AcquireRequest) entry { return entry{claim.Owner, claim.Names[0]} }
@@ -109,7 +109,7 @@ func finishOf(finish *wire.FinishRequest) *wire.NumberedRequest {
 	return &wire.NumberedRequest{Operation: &wire.NumberedRequest_Finish{Finish: finish}}
 }
 
-// submit returns a request that gets exactly one result, at the latest when the session ends.
+// submit sends a request. It gets exactly one result, at the latest when the session ends.
 func (s *session) submit(message *wire.NumberedRequest) *request {
 	r := &request{message: message, claim: message.GetAcquire(), since: now(), done: make(chan result, 1)}
 	err := context.Cause(s.ctx)
@@ -129,14 +129,14 @@ func (s *session) submit(message *wire.NumberedRequest) *request {
 	return r
 }
 
-// withdraw replaces an acquire by its cancellation, which undoes it whether it waits, was granted, or has yet to arrive.
+// withdraw replaces an acquire with its cancellation, which undoes it whether it is queued, granted or still in flight.
 func (s *session) withdraw(r *request, cause error) {
 	if r.isResolved {
 		return
 	}
 	r.resolve(result{err: cause})
 	r.message.Operation = &wire.NumberedRequest_Cancel{Cancel: &wire.CancelRequest{}}
-	r.encoded, _ = encodeNumbered(r.message) // It has no text that could be invalid.
+	r.encoded, _ = encodeNumbered(r.message) // Encoding a cancellation cannot fail.
 	s.send(r)
 }
 
@@ -151,7 +151,7 @@ func (s *session) send(r *request) {
 	s.link.send(frameMessage, r.encoded)
 }
 
-// resend keeps the order of the requests, which is their order in the queues.
+// resend sends requests again in their original order, which determines their order in the queues.
 func (s *session) resend(isDue func(*request) bool) {
 	var due []*request
 	for _, r := range s.slots.pending {
@@ -165,7 +165,7 @@ func (s *session) resend(isDue func(*request) bool) {
 	}
 }
 
-// probe repeats some of the requests that wait for room.
+// probe retries up to count of the requests that every node has refused as BUSY.
 func (s *session) probe(count int) {
 	for ; count > 0 && len(s.needRoom) > 0; s.needRoom = s.needRoom[1:] {
 		if r := s.needRoom[0]; r.needsRoom {
@@ -177,11 +177,11 @@ func (s *session) probe(count int) {
 
 func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	if h := s.holds[reply.GetAcquire().GetToken()]; h != nil {
-		s.checkLimit(h) // It withdraws a reentrant acquire whose grant comes too late.
+		s.checkLimit(h) // This withdraws a reentrant acquire whose hold is overdue.
 	}
 	r := s.slots.pending[reply.Slot]
 	switch {
-	case r == nil || r.message.Seq != reply.Seq: // The reply is a repeated one.
+	case r == nil || r.message.Seq != reply.Seq: // Ignore a duplicate reply.
 		return
 	case refusal != nil && codeOf(refusal).isTransient():
 		r.isPostponed, r.refusal, r.refusedAt = true, refusal, now()
@@ -189,7 +189,7 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 			r.needsRoom, s.needRoom = true, append(s.needRoom, r)
 		}
 		return
-	case r.message.GetCancel() != nil && reply.GetCancel() == nil: // It answers the withdrawn acquire.
+	case r.message.GetCancel() != nil && reply.GetCancel() == nil: // Ignore the reply to the withdrawn acquire.
 		return
 	case reply.GetAcquire() != nil:
 		r.resolve(s.granted(r, r.claim.Names, reply.GetAcquire()))
@@ -198,8 +198,10 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	default:
 		r.resolve(result{err: refusal, isRecorded: reply.GetFinish().GetRecorded()})
 	}
-	s.slots.give(reply.Slot)                   // Until here, the end of the session would resolve the request.
-	if r.needsRoom = false; r.refusal != nil { // There may be room for more, so the number of probes doubles.
+	// Free the slot only now: if the session ends earlier, it must find the request.
+	s.slots.give(reply.Slot)
+	// A request that was refused earlier has been answered, so there may be room for two more.
+	if r.needsRoom = false; r.refusal != nil {
 		s.probe(2)
 	}
 	if r.hold != nil {
@@ -207,7 +209,6 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	}
 }
 
-// grantedAny leaves out the locks that were lost before the reply arrived.
 func (s *session) grantedAny(r *request, reply *wire.AcquireAnyResponse) (locks []*Lock) {
 	for _, grant := range reply.Grants {
 		name := r.message.GetAcquireAny().Names[grant.Index]
@@ -232,7 +233,7 @@ func (s *session) granted(r *request, names []string, reply *wire.AcquireRespons
 		return result{err: l.cause}
 	}
 	lock := &Lock{grant: l.grant, handle: l}
-	// A member keeps nobody out, so a program may well join and forget the handle.
+	// Do not warn about dropped memberships, which keep nobody out.
 	if s.config.Logger != nil && r.claim.GetMode() != wire.ClaimMode_CLAIM_MODE_MEMBER {
 		lock.sentinel = newSentinel(l)
 	}

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// search has the attempts to resume a session, until one of them gives it a link.
+// search is a series of attempts to resume a session. It ends when one succeeds.
 type search struct {
 	ctx  context.Context
 	stop context.CancelFunc
-	// late ends with the hello that is kept open after its limit. It is nil until there is one.
+	// late is the context of the one attempt that keeps running after its timeout, or nil.
 	late context.Context
 }
 
-// currentSearch needs s.mu.
+// currentSearch requires s.mu.
 func (s *session) currentSearch() *search {
 	if s.search == nil {
 		s.search = &search{}
@@ -22,7 +22,7 @@ func (s *session) currentSearch() *search {
 	return s.search
 }
 
-// endSearch needs s.mu.
+// endSearch requires s.mu.
 func (s *session) endSearch() {
 	if s.search != nil {
 		s.search.stop()
@@ -30,8 +30,8 @@ func (s *session) endSearch() {
 	}
 }
 
-// resumeAt returns within the timeout. While the session has no link, one late hello stays open for half of the TTL,
-// because on slow disks its welcome comes before that of any later one. If that hello fails, nothing follows.
+// resumeAt tries to resume the session at a node, and returns within the timeout. While the session has no link, one
+// timed-out attempt keeps running for half the TTL, because with slow disks it finishes first. Its error is ignored.
 func (s *session) resumeAt(search *search, address string, timeout time.Duration, isForLeader bool) error {
 	attempt, cancel := context.WithTimeoutCause(search.ctx, timeout, noReplyWithin(timeout))
 	defer cancel()

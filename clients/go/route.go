@@ -13,10 +13,11 @@ import (
 type route struct {
 	seeds    []string
 	topology *wire.Topology
-	cluster  identity // has sent the topology
-	// isProxied is true if the cluster was last reached at an address that no member has.
+	cluster  identity // the cluster that sent the topology
+	// isProxied is true if the cluster was last reached at an address that is not a member's.
 	isProxied bool
-	// triedLeader gets no second preference, because this client may be unable to reach it.
+	// triedLeader is the leader already tried. It is not preferred again, because this client may be unable to reach
+	// it.
 	triedLeader uint32
 	attempts    int
 	triedAt     map[string]int
@@ -31,7 +32,7 @@ func (r *route) learn(clusterID string, topology *wire.Topology, from *link) {
 	}
 }
 
-// expectedAt returns the cluster that must answer at an address. Any may at one that the user gave.
+// expectedAt returns the cluster that must answer at an address. A seed address accepts any cluster.
 func (r *route) expectedAt(address string) identity {
 	if slices.Contains(r.seeds, address) {
 		return identity{}
@@ -60,8 +61,8 @@ func (r *route) untriedLeader(node uint32) string {
 	return ""
 }
 
-// next returns the leader, or the address that was tried longest ago. Behind a load balancer or a tunnel,
-// only the user's addresses may work, so they get every other attempt.
+// next returns the address to try: the leader's, or the least recently tried. Behind a load balancer or a tunnel, only
+// the seeds may work, so they get every second attempt.
 func (r *route) next(current *link) string {
 	r.attempts++
 	candidates := r.all()
@@ -79,7 +80,7 @@ func (r *route) next(current *link) string {
 	return address
 }
 
-// describe says what has failed since a node was last reached.
+// describe lists the failures since a node was last reached.
 func (r *route) describe() string {
 	var parts []string
 	for _, address := range slices.Sorted(maps.Keys(r.problems)) {

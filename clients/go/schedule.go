@@ -13,39 +13,42 @@ import (
 
 // ScheduleOptions are the settings of [Keeper.Schedule]. Either Cron or Every is required.
 type ScheduleOptions struct {
-	// Cron has the times of the runs, such as "0 2 * * *". With six fields, the first is the second.
+	// Cron is a cron expression, such as "0 2 * * *". With six fields, the first gives the seconds.
 	Cron string
-	// TimeZone is the place of Cron, such as "Europe/Berlin". The default is UTC.
+	// TimeZone is the time zone of Cron, such as "Europe/Berlin". The default is UTC.
 	TimeZone string
-	// Every is the time from the start of one run to that of the next, up to 31 days.
+	// Every is the interval between the starts of two runs, up to 31 days.
 	Every time.Duration
-	// AtMost limits a run. It has then failed, and its lock is lost with [ErrMaxHold], so that another host may run.
+	// AtMost limits the duration of a run. A longer run fails and loses its lock with [ErrMaxHold], so that another
+	// host may run.
 	AtMost time.Duration
-	// AtLeast is the time after the start of a run in which no other begins.
+	// AtLeast is the minimum time between the starts of two runs.
 	AtLeast time.Duration
-	// QueueWhenLate lets a run wait if it cannot begin at its time. Otherwise it is skipped.
+	// QueueWhenLate delays a run that cannot begin on time. By default, such a run is skipped.
 	QueueWhenLate bool
 	// Repeatable lets another host repeat a run that a crash, a lost session or a shutdown has interrupted.
 	Repeatable bool
 	// Label shows operators which host this is.
 	Label string
-	// OnError gets the errors of runs and outages, [ErrMissed] for a run that is skipped or held up, and [ErrNoResult]
-	// for one that was interrupted. It is called between runs, in the caller's goroutine. By default they are logged.
+	// OnError receives the errors of runs and outages, [ErrMissed] for a run that is skipped or cannot start, and
+	// [ErrNoResult] for an interrupted run. It is called between runs, in the caller's goroutine. By default, errors
+	// are logged.
 	OnError func(error)
 }
 
-// Run is one run of a scheduled job, which holds the lock of its name.
+// Run is one run of a scheduled job. It holds the job's lock.
 type Run struct {
 	*Lock
-	// Due is the time of Cron that this run is for, also if it is late or repeated. It is zero with Every.
+	// Due is the time for which Cron scheduled this run, even if it is late or repeated. It is zero with Every.
 	Due time.Time
 }
 
-// Schedule calls work on one of all hosts with this schedule, at each time of Cron or once per period. It goes on through
-// outages and failed runs. It returns when ctx ends, the keeper is closed, or with [ErrInvalid], but not during a run.
+// Schedule calls work at each time of Cron, or once per period, on just one of the hosts that share this schedule. It
+// continues through outages and failed runs. It returns when ctx ends, the keeper is closed, or with [ErrInvalid], but
+// not during a run.
 //
-// The context of the work ends with its lock, and with the loss of a lock of ctx. As in [Once], only repeatable work is
-// otherwise cancelled with ctx, so an orderly stop lets any other run finish.
+// The work's context ends with the run's lock, or when a lock that ctx is bound to is lost. As in [Once], cancelling
+// ctx interrupts only repeatable work, so an orderly stop lets any other run finish.
 func (k *Keeper) Schedule(ctx context.Context, name string, options ScheduleOptions, work func(context.Context, Run) error) error {
 	if (options.Cron == "") == (options.Every == 0) {
 		return invalid("a schedule takes either Every, or Cron with an optional TimeZone")
@@ -84,13 +87,14 @@ func (k *Keeper) Schedule(ctx context.Context, name string, options ScheduleOpti
 	}
 }
 
-// offer is a turn of a schedule.
+// offer is this host's request to perform a schedule's next run.
 type offer struct {
 	*turn
 	options ScheduleOptions
 }
 
-// newOffer returns a strict turn, because each grant records that a run has begun. It tries to record an outcome for a day.
+// newOffer uses a non-repeatable turn, because each grant records that a run has begun. Recording the outcome is
+// retried for a day.
 func newOffer(k *Keeper, name string, options ScheduleOptions) offer {
 	t := &turn{keeper: k, key: name, run: randomKey(), OnceOptions: OnceOptions{TTL: 24 * time.Hour}}
 	t.offered = &wire.AcquireRequest{
@@ -105,7 +109,7 @@ func newOffer(k *Keeper, name string, options ScheduleOptions) offer {
 
 var errPanicked = errors.New("the work has panicked")
 
-// perform calls the work, and ends the run, also after a panic.
+// perform calls the work, and ends the run even after a panic.
 func (o offer) perform(ctx context.Context, run Run, work func(context.Context, Run) error) {
 	outer := ctx
 	if !o.options.Repeatable {
@@ -153,15 +157,17 @@ func (o offer) recordEnd(err error, isStopped bool) <-chan bool {
 	return nil
 }
 
-// recordFailure shortens the message. The cluster refuses broken text, and takes U+FFFD for that.
+// recordFailure records the run as failed, with a shortened message. It replaces U+FFFD, which the cluster refuses as
+// broken text.
 func (o offer) recordFailure(err error) <-chan bool {
 	o.hasFailed = new(true)
-	// An error with a Format method may ignore a precision, so the precision is applied to its text.
+	// Format the error first, because its Format method may ignore a precision.
 	message := fmt.Sprintf("%.200s", fmt.Sprint(err))
 	return o.record(new(strings.ReplaceAll(string([]rune(message)), "\ufffd", "?")))
 }
 
-// conclude tells the program how the run has ended. It waits until that is recorded, or the next offer could be given a repeat.
+// conclude reports a run's errors to the program. It waits until the outcome is recorded, because the next offer could
+// otherwise repeat the run.
 func (o offer) conclude(ctx context.Context, recorded <-chan bool, err, end error) {
 	var isRecorded bool
 	isAnswered := func() bool {

@@ -6,7 +6,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// Semaphore has as many holders as it has permits, in order of arrival.
+// Semaphore has a limited number of permits, which it grants in order of arrival.
 type Semaphore struct {
 	keeper   *Keeper
 	name     string
@@ -18,8 +18,8 @@ func (k *Keeper) Semaphore(name string, capacity int) *Semaphore {
 	return &Semaphore{k, name, capacity}
 }
 
-// Resize sets the capacity of a semaphore, which may be in use. From now on it replaces the capacity that
-// programs give. Holders keep their permits. It needs the permission force.
+// Resize sets the capacity of a semaphore, which may be in use. This overrides the capacity that programs give. Holders
+// keep their permits. It needs the "force" permission.
 func (k *Keeper) Resize(ctx context.Context, name string, capacity int) error {
 	if capacity < 1 || capacity > 65_536 {
 		return invalid("the capacity is %d; give from 1 to 65,536", capacity)
@@ -41,7 +41,7 @@ func (s *Semaphore) Acquire(ctx context.Context, n int, options ...Option) (*Loc
 	return s.acquire(ctx, n, false, options)
 }
 
-// TryAcquire returns [ErrLocked] instead of waiting.
+// TryAcquire is like [Semaphore.Acquire], but returns [ErrLocked] instead of waiting.
 func (s *Semaphore) TryAcquire(ctx context.Context, n int, options ...Option) (*Lock, error) {
 	return s.acquire(ctx, n, true, options)
 }

@@ -15,24 +15,24 @@ import (
 )
 
 const (
-	// silenceMax is how long a node may leave a request unanswered before a renewal tests it.
+	// silenceMax is how long a node may leave a request unanswered before the client probes it with a renewal.
 	silenceMax = 500 * time.Millisecond
 	noticesMax = 1024
-	// limitPrecision lets one tick end all holds whose limits pass close together.
+	// limitPrecision is the shortest pause between checks of maximum holds, so that nearby deadlines share one check.
 	limitPrecision = 5 * time.Millisecond
 )
 
-// session holds the locks, and renews itself until it is lost or closed. It takes requests before it is open.
-// Methods that do not lock mu themselves are called with it.
+// session holds the locks, and renews itself until it is lost or closed. It accepts requests before it is open. Methods
+// that do not lock mu must be called with it held.
 type session struct {
 	keeper    *Keeper
 	config    *Config
-	ctx       context.Context // ends with the session
+	ctx       context.Context
 	cancel    context.CancelCauseFunc
 	checkLink wakeup
 	checkTime wakeup
 
-	mu              *sync.Mutex // the keeper's
+	mu              *sync.Mutex // the keeper's mutex
 	route           *route
 	id, key         uint64 // id is 0 until the session is open
 	clusterID       string
@@ -41,21 +41,21 @@ type session struct {
 	linkChanged     chan struct{}
 	search          *search
 	slots           slots
-	needRoom        []*request         // were refused by every node; the one that was refused longest ago is first
-	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
-	locks           map[uint64]*handle // has the newest handle of each token
+	needRoom        []*request         // the requests that every node refuses as BUSY, oldest refusal first
+	ownSeq          uint64             // the last seq of slot 0, which carries renewals and the close
+	locks           map[uint64]*handle // the newest handle of each token
 	holds           map[uint64]*hold
-	overdueHolds    index[string, *hold]  // has, by owner, those that have passed their limit and are not yet freed
-	heldBack        map[*request]struct{} // stand for acquires that wait for a release before they are sent
+	overdueHolds    index[string, *hold]  // the holds that are past their limit but not yet freed, by owner
+	heldBack        map[*request]struct{} // placeholders for acquires that wait for a release before being sent
 	longWaits       longWaits
-	queued          map[*handle]chan struct{} // each is closed when the release is answered
-	unsure          chan struct{}             // is closed while renewals are late
-	notices         []*wire.ClaimNotice       // a repeated reply may grant what has been taken by force since
+	queued          map[*handle]chan struct{} // each channel is closed when its release is answered
+	unsure          chan struct{}             // closed while renewals are late
+	// recent notices, because a forced release may be reported before its grant
+	notices         []*wire.ClaimNotice
 	wasTokenRefused bool
-	closing         *closing // is nil until the keeper is closed
+	closing         *closing // nil until the keeper is closed
 }
 
-// randomKey returns a number from 1 to 2^53 - 1.
 func randomKey() uint64 {
 	var random [8]byte
 	if _, err := rand.Read(random[:]); err != nil {
@@ -85,14 +85,14 @@ func startSession(k *Keeper) *session {
 	return s
 }
 
-// locked also unlocks after a panic, so that [Keeper.guard] can end the session.
+// locked runs step with mu held. It unlocks even after a panic, so that [Keeper.guard] can end the session.
 func (s *session) locked(step func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	step()
 }
 
-// handlesOf yields the handles of a token, the newest first. The loop may end the one that it gets.
+// handlesOf yields the handles of a token, newest first. The caller may end the current handle while iterating.
 func (s *session) handlesOf(token uint64) iter.Seq[*handle] {
 	return func(yield func(*handle) bool) {
 		for l := s.locks[token]; l != nil && yield(l); l = l.older {
@@ -100,7 +100,7 @@ func (s *session) handlesOf(token uint64) iter.Seq[*handle] {
 	}
 }
 
-// keepTime does everything that depends on time. It ticks, because timers stop while the machine is suspended.
+// keepTime drives all timeouts and renewals. It polls, because timers stop while the machine is suspended.
 func (s *session) keepTime() {
 	openBy := now() + s.config.ConnectTimeout
 	interval := s.tickInterval()
@@ -151,12 +151,13 @@ func (s *session) tick() {
 func (s *session) sendOwn(message *wire.NumberedRequest) {
 	s.ownSeq++
 	message.Seq = s.ownSeq
-	encoded, _ := encodeNumbered(message) // It has no text that could be invalid.
+	encoded, _ := encodeNumbered(message) // Encoding these requests cannot fail.
 	s.link.renewalAt = now()
 	s.link.send(frameMessage, encoded)
 }
 
-// needsNode stays with a refusing node for a while, because constant moves would burden a busy cluster.
+// needsNode reports whether the session should move to another node. It tolerates refusals for a while, because
+// constant moves would burden a busy cluster.
 func (s *session) needsNode() bool {
 	l := s.link
 	timeout := min(max(s.lease.ttl/10, 50*time.Millisecond), silenceMax)
@@ -245,7 +246,7 @@ func (s *session) updateUnsure() {
 	}
 }
 
-// isOver asks the clock, because a timer may be late.
+// isOver reports whether the session has ended. It checks the clock itself, because a timer may be late.
 func (s *session) isOver() bool {
 	if s.ctx.Err() == nil && s.id != 0 && s.lease.state() == Lost {
 		s.lose("no renewal was acknowledged in time; " + s.whyNotRenewed())

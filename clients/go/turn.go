@@ -8,22 +8,23 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// storeTimeout is how long a caller waits for its result to be stored. The keeper goes on trying after that.
+// storeTimeout is how long a caller waits for its result to be stored. The keeper keeps trying after that.
 const storeTimeout = time.Minute
 
-// turn is one caller's claim on a key of [Once], or on a scheduled run. The cluster knows it by a random number, its run.
+// turn is one caller's claim on a key of [Once], or on a scheduled run. The cluster identifies it by the random number
+// in run.
 type turn struct {
 	OnceOptions
 	keeper  *Keeper
 	key     string
 	run     uint64
-	session *session // is the one in which the key was last asked for
+	session *session // the session of the last acquire
 	lock    *Lock
 
-	// Only a schedule sets these.
+	// Only schedules set the fields below.
 	offered   *wire.AcquireRequest
 	hasFailed *bool
-	loss      error // is why the lock ends while its work still runs
+	loss      error // why the lock ends while its work still runs
 }
 
 // take waits until the work may begin, or the reply has a stored result or a report.
@@ -36,7 +37,7 @@ func (t *turn) take(ctx context.Context) (*wire.AcquireResponse, error) {
 		return nil, err
 	}
 	got := t.acquire(ctx)
-	if got.lock == nil { // A goroutine that withdraws the request may be reading t by now.
+	if got.lock == nil { // Leave t unchanged: a goroutine that withdraws the request may be reading it.
 		return got.reply, got.err
 	}
 	t.lock = got.lock
@@ -47,7 +48,8 @@ func (t *turn) take(ctx context.Context) (*wire.AcquireResponse, error) {
 	return got.reply, err
 }
 
-// acquire withdraws a strict request that fails, because its grant would record that the work has begun.
+// acquire requests the key. If that fails for non-repeatable work, it records that nothing was done, because an unseen
+// grant would mark the work as begun.
 func (t *turn) acquire(ctx context.Context) result {
 	claim := cmp.Or(t.offered, &wire.AcquireRequest{
 		Names: []string{t.key}, Mode: wire.ClaimMode_CLAIM_MODE_WORK, Fingerprint: t.Fingerprint, LockDelayMs: milliseconds(t.LockDelay),
@@ -59,7 +61,7 @@ func (t *turn) acquire(ctx context.Context) result {
 		switch code := codeOf(got.err); {
 		case got.reply.GetAskAgain():
 			isReserved = true
-		case code == "STALE_REQUEST": // Its reply, a stored result, was lost and has expired since.
+		case code == "STALE_REQUEST": // Ask again: the reply was lost, and the stored result in it has expired.
 			sleep(ctx, backoff(failures))
 			failures++
 		default:
@@ -71,7 +73,7 @@ func (t *turn) acquire(ctx context.Context) result {
 	}
 }
 
-// failWith ends the turn of work that has returned err, and returns the error for its caller.
+// failWith ends the turn after the work has returned err, and returns the error for the caller.
 func (t *turn) failWith(ctx context.Context, err error) *Error {
 	if hasDoneNothing(err) {
 		t.fail(ctx, false)
@@ -84,7 +86,7 @@ func (t *turn) failWith(ctx context.Context, err error) *Error {
 
 func hasDoneNothing(err error) bool { return !mayHaveTakenEffect(err) && declaresNothingDone(err) }
 
-// fail lets the next caller run the work, unless it may have taken effect.
+// fail ends the turn without a result. The next caller may run the work, unless isUnknown is set.
 func (t *turn) fail(ctx context.Context, isUnknown bool) {
 	switch {
 	case isUnknown:
@@ -96,7 +98,8 @@ func (t *turn) fail(ctx context.Context, isUnknown bool) {
 	}
 }
 
-// finish reports whether the outcome was recorded in time. The context ends the wait only once the session is lost.
+// finish records the outcome, and reports whether that succeeded within limit. It ignores ctx until the session is
+// lost.
 func (t *turn) finish(ctx context.Context, data *string, limit time.Duration) bool {
 	var cancelled <-chan struct{}
 	for recorded, lost, timeout := t.record(data), t.session.ctx.Done(), time.After(limit); ; {
@@ -113,7 +116,7 @@ func (t *turn) finish(ctx context.Context, data *string, limit time.Duration) bo
 	}
 }
 
-// record sends the result, or without one that the work has done nothing, and so frees the key.
+// record sends the result, which frees the key. A nil result means that the work has done nothing.
 func (t *turn) record(data *string) <-chan bool {
 	k, recorded := t.keeper, make(chan bool, 1)
 	k.mu.Lock()
@@ -139,7 +142,7 @@ func (t *turn) record(data *string) <-chan bool {
 	return recorded
 }
 
-// keepRecording goes on through outages, until the keeper is closed or the record would have expired.
+// keepRecording retries through outages, until the keeper is closed or the result would have expired.
 func (t *turn) keepRecording(r *request, data *string) bool {
 	until := now() + t.TTL + t.LockDelay
 	for failures := 0; r != nil; failures++ {
@@ -155,7 +158,7 @@ func (t *turn) keepRecording(r *request, data *string) bool {
 	return false
 }
 
-// submit needs keeper.mu, and returns nil if the keeper is closed and its session has ended.
+// submit sends the outcome. It requires keeper.mu, and returns nil if the keeper is closed and its session has ended.
 func (t *turn) submit(data *string) *request {
 	s := t.keeper.current
 	if s.isOver() {
@@ -167,7 +170,7 @@ func (t *turn) submit(data *string) *request {
 		Key: t.key, Run: t.run, Result: data, NotDone: data == nil, TtlMs: milliseconds(t.TTL), Repeatable: t.Repeatable, Fingerprint: t.Fingerprint,
 		Failed: t.hasFailed,
 	}
-	if s != t.session && t.lock == nil { // The acquire may still arrive.
+	if s != t.session && t.lock == nil { // Name the old session, because its acquire may still arrive.
 		finish.AfterSession = t.session.id
 	}
 	return s.submit(finishOf(finish))

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// wakeup wakes one goroutine. Notifications that it has not yet seen count as one.
+// wakeup wakes one goroutine. Pending notifications are coalesced.
 type wakeup chan struct{}
 
 func newWakeup() wakeup { return make(wakeup, 1) }
@@ -18,7 +18,6 @@ func (w wakeup) notify() {
 	}
 }
 
-// sleep returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -27,7 +26,6 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// backoff has jitter, so that clients that failed together do not retry together.
 func backoff(failures int) time.Duration {
 	half := min(10*time.Millisecond<<min(failures, 5), 250*time.Millisecond)
 	return half + rand.N(half)

@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// WithLock waits for the lock as [Keeper.Lock] does, calls work, and releases the lock, also after a panic.
-// The context of the work ends with ctx, and when the lock ends.
+// WithLock waits for the lock as [Keeper.Lock] does, calls work, and releases the lock, even after a panic. The work's
+// context ends when ctx or the lock does.
 //
-// The outcome of an error is [NotDone] if the work has not begun, and [Unknown] if it has failed. It is [Done]
-// if the work has returned nil, but the lock was lost or the keeper was closed before that.
+// The outcome of an error is [NotDone] if the work has not begun, and [Unknown] if it has failed. It is [Done] if the
+// work has returned nil, but the lock was lost or the keeper was closed before that.
 func (k *Keeper) WithLock(ctx context.Context, name string, work func(context.Context, *Lock) error, options ...Option) error {
 	lock, err := k.Lock(ctx, name, options...)
 	if err != nil {
@@ -28,7 +28,6 @@ func (k *Keeper) WithLock(ctx context.Context, name string, work func(context.Co
 	}
 }
 
-// serve calls work under the lock, and releases it.
 func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
 	defer lock.Release()
 	if err := lock.begin(ctx); err != nil {
@@ -43,7 +42,7 @@ func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) er
 	return nil
 }
 
-// begin is called just before work, because a grant can race the end of ctx.
+// begin marks the work as started. It checks ctx again, because a grant can race with its cancellation.
 func (l *Lock) begin(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
@@ -58,7 +57,8 @@ func (l *Lock) begin(ctx context.Context) error {
 	return nil
 }
 
-// workFailure hides the cause of ctx if the work has returned it, and it describes another call.
+// workFailure wraps the work's error. If that error is the cause of ctx and comes from another call, only its text is
+// kept.
 func workFailure(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); isReport(cause) && errors.Is(err, cause) {
 		return &Error{Outcome: Unknown, Err: textOnly(ctx, err), fromWork: !reportsEffect(err, cause)}
@@ -66,13 +66,13 @@ func workFailure(ctx context.Context, err error) error {
 	return &Error{Outcome: Unknown, Err: err, fromWork: true}
 }
 
-// DidNothing wraps an error of the work of [Once]. It declares that the work has had no effect, so that the
-// next caller may run it.
+// DidNothing wraps an error that the work of [Once] returns. It declares that the work had no effect, so the next
+// caller may run it.
 func DidNothing(err error) error {
 	return &Error{Outcome: NotDone, Err: cmp.Or(err, errors.New("the work has done nothing")), isDeclared: true}
 }
 
-// declaresNothingDone ignores the declaration of other work, which has come out of a nested Once.
+// declaresNothingDone reports whether err comes from DidNothing, ignoring errors of a nested Once.
 func declaresNothingDone(err error) bool {
 	switch err := err.(type) {
 	case *Error:

@@ -12,11 +12,16 @@ import { NativeConnection, refusalOfConnection } from './native/native-connectio
 
 const NATIVE_REFUSAL = refusalOfConnection(new RefusalError('BUSY', MEMORY_IS_FULL))
 
-/** The port for clients. The first byte of a connection shows whether it speaks the native protocol or gRPC. */
+/**
+ * The port for clients. The first byte of a connection shows whether it speaks the native protocol or gRPC.
+ */
 export class ClientPort {
   readonly listener: Listener
   readonly #parts: GatewayParts
-  /** Loaded for the first client that needs it: gRPC is a third of the memory of a gateway, and of its time to start. */
+  /**
+   * The gRPC server is loaded on first use, because it accounts for a third of a gateway's memory and startup
+   * time.
+   */
   #grpc: Promise<GrpcServer> | undefined
   #isServing = false
 
@@ -53,7 +58,6 @@ export class ClientPort {
     }
   }
 
-  /** For the health service of gRPC. */
   setServing(isServing: boolean): void {
     if (isServing === this.#isServing) return
     this.#isServing = isServing
@@ -63,7 +67,8 @@ export class ClientPort {
   #serve(accepted: AcceptedConnection, first: Buffer): void {
     const { relay, memory, logger, load } = this.#parts
     const isNative = first[0] === PREFACE.charCodeAt(0)
-    // gRPC gets no reply. After the settings of HTTP/2, its libraries would take the node for usable, and not try the next one.
+    // A refused gRPC client gets no reply. After an HTTP/2 SETTINGS frame, it would consider the node usable
+    // and not try the next.
     if (!(isNative ? memory.admits(accepted, 'native', NATIVE_REFUSAL) : memory.admits(accepted, 'grpc')))
       return
     accepted.socket.pause().unshift(first)

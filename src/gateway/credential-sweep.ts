@@ -9,7 +9,7 @@ const SIGNER_WITHDRAWN = new RefusalError(
   'the key that has signed the token is no longer accepted; send a new token',
 )
 
-/** Ends what was opened with a credential that is no longer valid, in every protocol. */
+/** Closes the connections and calls whose credential has been revoked, in every protocol. */
 export class CredentialSweep {
   readonly #link: CoreLink
   readonly #listeners: readonly Listener[]
@@ -22,9 +22,10 @@ export class CredentialSweep {
     this.#jwt = jwt
   }
 
-  /** To be called regularly, with the selectors of the revoked certificates. */
+  /** Must be called regularly, with the selectors of the revoked certificates. */
   run(revoked: ReadonlySet<string>): void {
-    // The core refuses their calls already. They stay until the next run, so that their clients learn why.
+    // Close the connections found by the previous run. The delay lets the core's refusals tell their clients
+    // why.
     for (const connection of this.#doomed) connection.cut('its certificate is revoked')
     const open = revoked.size === 0 ? [] : this.#listeners.flatMap(({ connections }) => [...connections])
     this.#doomed = open.filter(({ selectors }) => selectors?.some((selector) => revoked.has(selector)))

@@ -6,21 +6,23 @@ import type { ShownCredential } from '../protocol/link.js'
 import { internalRefusal } from '../protocol/refusal.js'
 import { AUTHORIZATION_LENGTH_MAX } from '../protocol/request-limits.js'
 
-/** Never throws or rejects. `authorization` is the header of that name, or empty. */
+/** Never throws or rejects. `authorization` is the header's value, or ''. */
 export type ReadCredential = (
   owner: CertificateOwner | undefined,
   authorization: string,
 ) => ShownCredential | Promise<ShownCredential>
 
 const BEARER = /^Bearer (.+)$/i
-/** Three parts. The last one is empty if it has no signature. */
+/** A JWT has three parts. The last is empty if the token is unsigned. */
 const JWT = /^[^.]*\.[^.]*\.[^.]*$/
 const NONE: ShownCredential = ['none']
 
-/** Finds out what a client has shown: its token, or else its certificate. Without `jwt`, no such tokens are accepted. */
+/**
+ * Identifies a client by its token, or else by its certificate. Without `jwt`, JSON web tokens are refused.
+ */
 export function credentialReader(jwt: JwtVerifier | undefined, logger: LineLogger): ReadCredential {
   const failed = (error: Error): ShownCredential => {
-    // By name, so that jose is loaded only by a node that needs it.
+    // Compare names, because importing the error classes would load jose on every node.
     if (error.name === 'InvalidTokenError') return unauthenticated(error.message)
     if (error.name === 'KeysUnavailableError') return ['invalid', 'BUSY', error.message]
     return ['invalid', 'INTERNAL', internalRefusal(logger, error).message]

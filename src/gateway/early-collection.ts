@@ -1,15 +1,21 @@
 import { getHeapStatistics } from 'node:v8'
 
 const CHECK_MS = { far: 500, near: 20 } as const
-/** Above a share of the ceiling, a measure may grow by another share before garbage is collected. */
+/**
+ * Once resident memory exceeds `above`, garbage is collected whenever the buffers (or resident memory) have
+ * grown by `growth`. Both are fractions of the ceiling.
+ */
 const BUFFERS = { above: 0.6, growth: 1 / 16 } as const
 const RESIDENT = { above: 0.8, growth: 1 / 64 } as const
-/** Above this share, V8 must also return the pages that it has emptied. That takes about as long as two more collections. */
+/**
+ * Above this fraction of the ceiling, V8 must also return its empty pages, which takes as long as two more
+ * collections.
+ */
 const LAST_RESORT_ABOVE = 31 / 32
 
 /**
- * V8 lets tens of MiB of dead buffers and objects pile up, and knows nothing of the ceiling at which the core restarts a gateway. Near that
- * ceiling, this collects them earlier. It does nothing without `--expose-gc`.
+ * Collects garbage early near the memory ceiling at which the core restarts a gateway. V8 does not know that
+ * ceiling, and lets tens of MiB pile up. Does nothing without `--expose-gc`.
  */
 export function collectEarly(ceilingBytes: number): void {
   if (globalThis.gc === undefined) return
@@ -30,7 +36,10 @@ export function collectEarly(ceilingBytes: number): void {
   check()
 }
 
-/** The resident memory for a report to the core. One call can leave more garbage than fits, and that is no reason for a restart. */
+/**
+ * Returns the resident memory. Above the ceiling it collects first, so that mere garbage does not cause a
+ * restart.
+ */
 export function residentBytesAfterGarbage(ceilingBytes: number): number {
   const resident = process.memoryUsage.rss() / ceilingBytes
   if (resident > 1) collect(resident)
@@ -39,6 +48,6 @@ export function residentBytesAfterGarbage(ceilingBytes: number): number {
 
 function collect(resident: number): void {
   globalThis.gc?.()
-  // Node.js 26 would keep the emptied pages, which no connection or buffer can use.
+  // A normal collection in Node.js 26 keeps the emptied pages, which no connection or buffer can use.
   if (resident > LAST_RESORT_ABOVE) globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }

@@ -14,7 +14,6 @@ import { credentialReader } from './credentials.js'
 import { collectEarly } from './early-collection.js'
 import { closeFilesIn } from './inherited-files.js'
 
-/** What all ports of a gateway share. */
 export interface GatewayParts {
   readonly config: NodeConfig
   readonly relay: CallRelay
@@ -22,11 +21,11 @@ export interface GatewayParts {
   readonly credentials: CredentialFiles | undefined
   readonly jwt: JwtVerifier | undefined
   readonly connectionsMax: ConnectionsByPort
-  /** The ports for clients share it. The admin port stays open when it is full. */
+  /** The memory limit of the client ports. The admin port is exempt. */
   readonly memory: ConnectionMemory
   readonly limits: GatewayLimits
   readonly logger: LineLogger
-  /** Runs a dynamic import. Meanwhile, the core does not take a silent gateway for hung. */
+  /** Runs a dynamic import, and tells the core not to mistake the pause for a hang. */
   readonly load: <Code>(load: () => Promise<Code>) => Promise<Code>
 }
 
@@ -56,7 +55,6 @@ export async function gatewayParts(
   }
 }
 
-/** One address may have three quarters of the connections of clients. */
 export function clientLimits({ limits, connectionsMax: { clients } }: GatewayParts): ConnectionLimits {
   return {
     ...limits.clients,

@@ -20,14 +20,19 @@ import { residentBytesAfterGarbage } from './early-collection.js'
 import { gatewayParts } from './gateway-parts.js'
 import { ServingHealth } from './node-health.js'
 
-/** The gateway logs at most this many lines between two reports. It drops further ones, because clients can cause some of them. */
+/**
+ * The gateway drops log lines beyond this many per report interval, because clients can cause some of them.
+ */
 const LOG_LINES_MAX = 100
 const CORE_IS_HUNG = new RefusalError(
   'NO_LEADER',
   'the core of this node does not respond; send the same request to another node',
 )
 
-/** The process that owns the ports for clients and operators. It does what the core wants, and reports to it. */
+/**
+ * The process that owns the client and admin ports. It applies the state that the core asks for, and reports
+ * to the core.
+ */
 export class Gateway {
   readonly #link: CoreLink
   readonly #logger: LineLogger
@@ -38,7 +43,7 @@ export class Gateway {
   #deadlines: WriteDeadlines | undefined
   #sweep: CredentialSweep | undefined
   #revoked: ReadonlySet<string> = new Set()
-  /** States are applied one after the other. */
+  /** Serializes the calls of `#apply`. */
   #applying = Promise.resolve()
   #ceilingBytes = Number.POSITIVE_INFINITY
   #sequence = -1
@@ -48,7 +53,6 @@ export class Gateway {
   #logLines = 0
   #loads = 0
 
-  /** `socket` leads to the core. */
   constructor(socket: Duplex) {
     this.#link = new CoreLink({
       clock: systemClock,
@@ -95,7 +99,7 @@ export class Gateway {
     this.#ceilingBytes = setup.memoryBytesMax
     const parts = await gatewayParts(setup, this.#link, { logger: this.#logger, load: this.#load })
     const { admin, client, redis, listen } = parts.config
-    // The status and the metrics include the figures of this process.
+    // Report first, so that the status and metrics include this process's latest statistics.
     parts.relay.beforeStatus = () => this.#report()
     parts.relay.onProgress = () => this.#reportWhileBusy()
     this.#clientPort = new ClientPort(parts)
@@ -130,7 +134,7 @@ export class Gateway {
   readonly #load = async <Code>(load: () => Promise<Code>): Promise<Code> => {
     this.#loads++
     this.#report()
-    // Loading blocks this process before a queued report would be sent.
+    // Send the report now, because loading blocks this process.
     this.#link.flush()
     try {
       return await load()
@@ -149,7 +153,10 @@ export class Gateway {
     this.#link.refuseAll(CORE_IS_HUNG)
   }
 
-  /** One turn of the event loop can have thousands of calls. The core must not take a gateway that serves them for hung. */
+  /**
+   * Reports in the middle of a long event loop turn, so that the core does not mistake a busy gateway for a
+   * hung one.
+   */
   #reportWhileBusy(): void {
     const nowMs = performance.now()
     if (nowMs - this.#flushedAtMs < REPORT_MS || this.#link.refusal !== undefined) return

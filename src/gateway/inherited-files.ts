@@ -3,8 +3,9 @@ import { closeSync, existsSync, readdirSync, readlinkSync, realpathSync } from '
 const DESCRIPTORS = '/proc/self/fd'
 
 /**
- * LevelDB opens its files without close-on-exec, so on Linux a restarted gateway inherits them. It could write to them, and deleted
- * ones would keep their disk space. The core can't leave them out, because other threads open them at any time.
+ * LevelDB opens its files without close-on-exec, so on Linux a restarted gateway inherits them. It could
+ * write to them, and deleted ones would keep their disk space. The core can't prevent this, because other
+ * threads open files at any time.
  */
 export function closeFilesIn(directory: string): void {
   if (!existsSync(DESCRIPTORS) || !existsSync(directory)) return
@@ -13,7 +14,7 @@ export function closeFilesIn(directory: string): void {
     if (pathOfDescriptor(descriptor)?.startsWith(prefix)) closeSync(Number(descriptor))
 }
 
-/** Returns undefined if the descriptor has been closed since the listing, as other threads may do at any time. */
+/** Returns undefined if another thread has closed the descriptor since the listing. */
 function pathOfDescriptor(descriptor: string): string | undefined {
   try {
     return readlinkSync(`${DESCRIPTORS}/${descriptor}`)

@@ -5,15 +5,15 @@ const KINDS_MAX = 8
 const periods = new WeakMap<LineLogger, { readonly endMs: number; readonly kinds: Set<string> }>()
 
 /**
- * Lock libraries hide many errors, or report them as a lock that is taken, so operators must find limits in the log.
- * Clients can cause these at will, and must not crowd out the other lines of the gateway.
+ * Logs that a client has reached a limit, because lock libraries often hide such errors. The lines are
+ * rate-limited, because clients can cause them at will.
  */
 export function logLimit(logger: LineLogger, client: string, reason: string): void {
   const kind = reason.replace(/\d+/g, 'N')
   if (isDue(logger, kind)) logger.warn({ kind, reason, client }, 'a client has reached a limit')
 }
 
-/** All such refusals are of one kind, because they have one cause. */
+/** All refused data writes share one rate limit, because they have one cause. */
 export function logDataWrite(logger: LineLogger, client: string, reason: string): void {
   const kind = 'write of data'
   if (!isDue(logger, kind)) return

@@ -1,9 +1,10 @@
-/** The gateway process. The core of a node starts it, with the link between them as descriptor 3. */
+/** The gateway process. The core starts it, with the link between them as file descriptor 3. */
 import { Socket } from 'node:net'
 
 const LINK_DESCRIPTOR = 3
 
-// Terminals and init systems signal both processes. The core decides when the gateway ends.
+// Ignore signals: terminals and init systems send them to both processes, and the core decides when the
+// gateway ends.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGHUP', 'SIGUSR1'])
   process.on(signal, () => undefined)
 

@@ -1,9 +1,11 @@
 import type { Clock, Timer } from '../platform/clock.js'
 
-/** An election takes less than this. */
+/** How long a node without a leader delays its health checks. An election takes less. */
 export const ELECTION_GRACE_MS = 2_000
 
-/** Whether this node has a leader, for health checks that must not fail during an ordinary election. */
+/**
+ * Tracks whether this node has a leader, for health checks that must not fail during an ordinary election.
+ */
 export class ServingHealth {
   readonly #clock: Pick<Clock, 'after'>
   #isServing = false

@@ -22,9 +22,9 @@ const timeout = time.Minute
 
 var ready = regexp.MustCompile(`is ready: clients at ([^\s,]+)`)
 
-// Node is a running "lockkeeper dev". Its methods fail the test, so call them from the test's goroutine.
+// Node is a running "lockkeeper dev". Its methods may fail the test, so call them from the test's goroutine.
 type Node struct {
-	// Address is for [lockkeeper.Config].
+	// Address is the node's address, for [lockkeeper.Config].
 	Address string
 	t       testing.TB
 }
@@ -35,7 +35,8 @@ func Start(t testing.TB) *Node {
 	return start(t)
 }
 
-// StartWithClockTokens is like [Start], but the tokens exceed those of earlier tests, whose fences a database may keep.
+// StartWithClockTokens is like [Start], but the tokens exceed those of earlier tests, which a database may still have
+// stored.
 func StartWithClockTokens(t testing.TB) *Node {
 	t.Helper()
 	return start(t, "--tokens-from-clock")
@@ -69,7 +70,7 @@ func start(t testing.TB, flags ...string) *Node {
 	return nil
 }
 
-// Connect returns a new keeper, which is closed when the test ends. That also frees the locks that it still holds.
+// Connect returns a new keeper. When the test ends, the keeper is closed and its remaining locks are freed.
 func (n *Node) Connect() *lockkeeper.Keeper {
 	n.t.Helper()
 	var teardown func()
@@ -81,7 +82,8 @@ func (n *Node) Connect() *lockkeeper.Keeper {
 	return keeper
 }
 
-// Lose takes the name from its holders by force. They are notified a moment later. Somebody must hold it.
+// Lose takes a name from its holders by force. They are notified a moment later. The test fails if the name is not
+// held.
 func (n *Node) Lose(name string) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -91,7 +93,7 @@ func (n *Node) Lose(name string) {
 	}
 }
 
-// command ignores the settings for other clusters in the environment.
+// command prepares a lockkeeper command without the LOCKKEEPER_ variables, which may point to another cluster.
 func command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "lockkeeper", args...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(each string) bool { return strings.HasPrefix(each, "LOCKKEEPER_") })

@@ -12,7 +12,6 @@ import (
 	"lockkeeper/internal/fencing"
 )
 
-// idle is the status of a connection that is not in a transaction.
 const idle = 'I'
 
 type database Guard
@@ -27,8 +26,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	}
 	_, isOfPool := d.DB.(interface{ Stat() *pgxpool.Stat })
 	if isOfPool && options.IsoLevel == pgx.Serializable {
-		// A standby refuses this level, and the pool then takes its connection back at once.
-		// In this form, the refusal leaves a failed transaction, so the pool drops the connection.
+		// Set the level in a separate statement. If a standby refuses it, that leaves a failed transaction, so the pool
+		// drops the connection.
 		options.BeginQuery = "begin; set transaction isolation level serializable"
 	}
 	tx, err := d.DB.BeginTx(ctx, options)
@@ -42,7 +41,7 @@ func (d database) Tokens(ctx context.Context, query string, args ...any) (fencin
 	return tokensIn(d.DB.Query(ctx, query, args...))
 }
 
-// checkIdle keeps the guard from committing a transaction of the caller, which pgx would allow.
+// checkIdle fails if the connection is in the caller's transaction, which pgx would let the guard commit.
 func (d database) checkIdle() error {
 	conn, _ := d.DB.(*pgx.Conn)
 	if pooled, ok := d.DB.(interface{ Conn() *pgx.Conn }); ok {
@@ -70,7 +69,7 @@ func (t transaction) Tokens(ctx context.Context, query string, args ...any) (fen
 
 func (t transaction) Commit(ctx context.Context) error { return t.inner.Commit(ctx) }
 
-// Rollback outlives ctx, because pgx closes the connection if a rollback fails.
+// Rollback ignores the cancellation of ctx, because pgx closes the connection if a rollback fails.
 func (t transaction) Rollback(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -1,4 +1,4 @@
-// Package pgxguard is package sqlguard for the native interface of pgx. It is a module of its own, so that
+// Package pgxguard is the equivalent of package sqlguard for pgx's native interface. It is a separate module, so that
 // only its users depend on pgx.
 package pgxguard
 
@@ -24,23 +24,23 @@ type DB interface {
 // Guard runs fenced transactions. Only DB is required.
 type Guard struct {
 	DB DB
-	// Isolation is that of the database by default. The guard is correct at every level.
+	// Isolation defaults to the database's level. The guard is correct at every level.
 	Isolation pgx.TxIsoLevel
 	// IdleTimeout is how long a frozen holder can block rows, before the database ends its transaction.
 	// The default is 10 s.
 	IdleTimeout time.Duration
-	// Retries is how often the work may run again after a deadlock or a serialization failure. Raise it only
-	// for work that has no effect outside of its transaction.
+	// Retries is how many times the work may run again after a deadlock or a serialization failure. Raise it only for
+	// work that has no effect outside its transaction.
 	Retries int
-	// TablePerSchema lets Install accept a table of fences although another schema has one. It is only for
+	// TablePerSchema lets Install accept a lockkeeper_fences table even if another schema has one. Use it only for
 	// tenants that never share a lock.
 	TablePerSchema bool
 }
 
-// Install is [sqlguard.Guard.Install].
+// Install works like [sqlguard.Guard.Install].
 func (g Guard) Install(ctx context.Context) error { return g.steps().Install(ctx) }
 
-// Transaction is [sqlguard.Guard.Transaction].
+// Transaction works like [sqlguard.Guard.Transaction].
 func (g Guard) Transaction(ctx context.Context, claim sqlguard.Claim, work func(*Tx) error) error {
 	return g.steps().Transaction(ctx, claim, func(tx transaction, gate *fencing.Gate) error {
 		return work(&Tx{tx.inner, gate})

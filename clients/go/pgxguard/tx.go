@@ -17,22 +17,22 @@ type Tx struct {
 	gate  *fencing.Gate
 }
 
-// Exec is that of [pgx.Tx].
+// Exec wraps [pgx.Tx.Exec].
 func (t *Tx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	return t.inner.Exec(t.admit(ctx, sql), sql, args...)
 }
 
-// Query is that of [pgx.Tx].
+// Query wraps [pgx.Tx.Query].
 func (t *Tx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	return t.inner.Query(t.admit(ctx, sql), sql, args...)
 }
 
-// QueryRow is that of [pgx.Tx].
+// QueryRow wraps [pgx.Tx.QueryRow].
 func (t *Tx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	return t.inner.QueryRow(t.admit(ctx, sql), sql, args...)
 }
 
-// SendBatch is that of [pgx.Tx].
+// SendBatch wraps [pgx.Tx.SendBatch].
 func (t *Tx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	for _, query := range batch.QueuedQueries {
 		ctx = t.admit(ctx, query.SQL)
@@ -40,14 +40,14 @@ func (t *Tx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	return t.inner.SendBatch(ctx, batch)
 }
 
-// CopyFrom is that of [pgx.Tx].
+// CopyFrom wraps [pgx.Tx.CopyFrom].
 func (t *Tx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
 	return t.inner.CopyFrom(t.admit(ctx, ""), table, columns, rows)
 }
 
 // admit returns a cancelled context for a refused statement, so that pgx puts the error into its own result types.
 func (t *Tx) admit(ctx context.Context, sql string) context.Context {
-	// The gate does not see the text behind the name of a prepared statement, which may have ended the transaction.
+	// Check the status too: a prepared statement, whose text the gate does not see, may have ended the transaction.
 	if t.gate.Admit(sql) == nil && t.inner.Conn().PgConn().TxStatus() != idle {
 		return ctx
 	}

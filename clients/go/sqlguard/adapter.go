@@ -17,7 +17,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	if isForWork {
 		options.Isolation = d.Isolation
 	}
-	// Only a Conn can be discarded. Unlike a DB, it does not skip the connections that broke while they were idle.
+	// Use a Conn, because only a Conn can be discarded. Unlike a DB, it does not skip broken idle connections, so this
+	// loop does.
 	for left := d.DB.Stats().Idle + 1; ; left-- {
 		conn, err := d.DB.Conn(ctx)
 		if err != nil {
@@ -27,15 +28,15 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 		if err == nil {
 			return transaction{tx, conn}, nil
 		}
-		discard(ctx, conn) // It may lead to a standby, which refuses to begin a serializable transaction.
+		discard(ctx, conn) // The connection may lead to a standby, which refuses serializable transactions.
 		if left == 0 || !errors.Is(err, driver.ErrBadConn) {
 			return transaction{}, err
 		}
 	}
 }
 
-// discard makes the driver close the connection. With stdlib.OpenDBFromPool, that only returns it to a pgxpool,
-// which drops it if it is in a transaction.
+// discard closes the connection. It begins a transaction first, because a pgxpool behind stdlib.OpenDBFromPool would
+// otherwise reuse the connection.
 func discard(ctx context.Context, conn *sql.Conn) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

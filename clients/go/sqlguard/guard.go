@@ -17,7 +17,7 @@ import (
 // It also matches [lockkeeper.ErrLost].
 var ErrStaleToken = fencing.ErrStaleToken
 
-// Claim is a [lockkeeper.Lock], or describes one that another process holds.
+// Claim is a [lockkeeper.Lock], or a description of a lock that another process holds.
 type Claim interface {
 	Names() []string
 	Token() uint64
@@ -28,21 +28,21 @@ type Claim interface {
 // Guard runs fenced transactions. Only DB is required.
 type Guard struct {
 	DB *sql.DB
-	// Isolation is that of the database by default. The guard is correct at every level.
+	// Isolation defaults to the database's level. The guard is correct at every level.
 	Isolation sql.IsolationLevel
 	// IdleTimeout is how long a frozen holder can block rows, before the database ends its transaction.
 	// The default is 10 s.
 	IdleTimeout time.Duration
-	// Retries is how often the work may run again after a deadlock or a serialization failure. Raise it only
-	// for work that has no effect outside of its transaction.
+	// Retries is how many times the work may run again after a deadlock or a serialization failure. Raise it only for
+	// work that has no effect outside its transaction.
 	Retries int
-	// TablePerSchema lets Install accept a table of fences although another schema has one. It is only for
+	// TablePerSchema lets Install accept a lockkeeper_fences table even if another schema has one. Use it only for
 	// tenants that never share a lock.
 	TablePerSchema bool
 }
 
-// Install creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
-// It fails with the SQLSTATE 55000 if another schema has the table, because two tables fence nothing.
+// Install creates the table lockkeeper_fences. If the table exists, it needs no CREATE privilege. It fails with
+// SQLSTATE 55000 if another schema has the table, because two tables would not fence each other.
 func (g Guard) Install(ctx context.Context) error { return g.steps().Install(ctx) }
 
 // Transaction runs work in a transaction that commits only if no later holder has used a guard of this

@@ -15,7 +15,7 @@ type Tx struct {
 	gate  *fencing.Gate
 }
 
-// ExecContext is [sql.Tx.ExecContext].
+// ExecContext wraps [sql.Tx.ExecContext].
 func (t *Tx) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
 	if err := t.gate.Admit(query); err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func (t *Tx) ExecContext(ctx context.Context, query string, args ...any) (sql.Re
 	return t.inner.ExecContext(ctx, query, args...)
 }
 
-// QueryContext is [sql.Tx.QueryContext].
+// QueryContext wraps [sql.Tx.QueryContext].
 func (t *Tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
 	if err := t.gate.Admit(query); err != nil {
 		return nil, err
@@ -31,8 +31,8 @@ func (t *Tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.
 	return t.inner.QueryContext(ctx, query, args...)
 }
 
-// QueryRowContext is [sql.Tx.QueryRowContext]. Only package sql can put an error into a row, so the row of a
-// refused statement has [context.Canceled]. [Guard.Transaction] returns the reason.
+// QueryRowContext wraps [sql.Tx.QueryRowContext]. The row of a refused statement reports [context.Canceled], because
+// only package sql can put an error into a row. [Guard.Transaction] returns the real reason.
 func (t *Tx) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
 	if t.gate.Admit(query) != nil {
 		cancelled, cancel := context.WithCancel(ctx)
@@ -42,7 +42,7 @@ func (t *Tx) QueryRowContext(ctx context.Context, query string, args ...any) *sq
 	return t.inner.QueryRowContext(ctx, query, args...)
 }
 
-// PrepareContext is [sql.Tx.PrepareContext].
+// PrepareContext wraps [sql.Tx.PrepareContext].
 func (t *Tx) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
 	if err := t.gate.Admit(query); err != nil {
 		return nil, err

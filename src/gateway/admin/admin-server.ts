@@ -22,9 +22,8 @@ const NO_CONTENT = 204
 const JSON_TYPE = 'application/json'
 const FORMATS: readonly string[] = [JSON_TYPE, 'application/proto']
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
-/** A client of HTTP/1 rarely sends a request before it has the last response. */
+/** The limit is low because HTTP/1 clients rarely pipeline requests. */
 const CALLS_PER_CONNECTION_MAX = 4
-/** Timers can't be longer than 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 interface HttpExchange {
@@ -35,13 +34,12 @@ interface HttpExchange {
 }
 
 /**
- * The port for operators: health, metrics, the web page, and the unary calls of the contract over HTTP. It listens while the
- * node still loads its data, which may take a minute.
+ * The admin port: health, metrics, the web page, and the unary API calls over HTTP. It already listens while
+ * the node loads its data, which may take a minute.
  */
 export class AdminServer {
   readonly listener: Listener
   readonly #parts: GatewayParts
-  /** The web page also shows and uses these nodes. */
   readonly #otherNodes: readonly AdminNode[]
   readonly #origins: ReadonlySet<string>
   readonly #hostNames: ReadonlySet<string>
@@ -57,7 +55,7 @@ export class AdminServer {
     this.#hostNames = hostNamesOf(config.nodes)
     this.#securityPolicy = securityPolicy(this.#otherNodes)
     const clients = new WeakMap<Socket, Pick<HttpExchange, 'accepted' | 'connection'>>()
-    // It never listens: connections are passed to it.
+    // This server never listens. The listener below hands it connections.
     const server = createServer({ requireHostHeader: false }, (request, response) => {
       void this.#respond({ request, response, ...clients.get(request.socket)! })
     })
@@ -74,7 +72,7 @@ export class AdminServer {
       onConnection: (accepted) => {
         const connection = new ClientConnection(relay, accepted, {
           callsMax: CALLS_PER_CONNECTION_MAX,
-          // A client of HTTP/1 has a pool of connections where other clients have one.
+          // Pace by address, because an HTTP/1 client uses a pool of connections.
           flow: { id: accepted.address, protocol: 'json' },
         })
         clients.set(accepted.socket, { accepted, connection })
@@ -90,7 +88,7 @@ export class AdminServer {
     const { status, contentType, body } = await this.#responseTo(exchange).catch((error: unknown) =>
       errorResponse(error instanceof RefusalError ? error : internalRefusal(this.#parts.logger, error)),
     )
-    // The idle time of the connection begins now.
+    // Restart the connection's idle timer.
     accepted.retain()
     accepted.release()
     response.writeHead(status, {
@@ -108,7 +106,7 @@ export class AdminServer {
   async #responseTo(exchange: HttpExchange): Promise<HttpResponse> {
     const { url = '', method } = exchange.request
     const [path = '', query] = url.split('?', 2)
-    // Before it talks to another node, a browser asks whether it may.
+    // This is a CORS preflight request.
     if (method === 'OPTIONS') return text(NO_CONTENT, '')
     if (path.startsWith(SERVICE_PATH)) return await this.#call(path.slice(SERVICE_PATH.length), exchange)
     if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET is allowed here\n')
@@ -122,7 +120,7 @@ export class AdminServer {
       case '/metrics':
         return { status: 200, body: await askCore(exchange, 'metrics'), contentType: METRICS_TYPE }
       case '/other-nodes':
-        // This call fails unless the caller may see the status of the node.
+        // Check access: this call fails unless the caller may see the node's status.
         await askCore(exchange, 'getStatus')
         return { status: 200, body: JSON.stringify(this.#otherNodes), contentType: JSON_TYPE }
       default:
@@ -136,7 +134,7 @@ export class AdminServer {
   async #call(name: string, exchange: HttpExchange): Promise<HttpResponse> {
     const { request, accepted } = exchange
     if (request.method !== 'POST') return unreadCall(405, 'INVALID', 'send the request with POST')
-    // Browsers send these only with the permission of the server, which only the pages of other nodes get.
+    // These content types force a CORS preflight, which only the other nodes' pages pass.
     const format = request.headers['content-type']?.split(';')[0]?.trim().toLowerCase() ?? ''
     if (!FORMATS.includes(format))
       return unreadCall(415, 'INVALID', `the header content-type must be ${FORMATS.join(' or ')}`)
@@ -166,7 +164,7 @@ export class AdminServer {
     return { status: 200, contentType: format, body: responseToJson(method, response) }
   }
 
-  /** The calls that wait must not keep out those that would end their wait. */
+  /** Makes the call, but limits concurrent new work, so that waiting acquires can't keep out releases. */
   async #wait(exchange: HttpExchange, method: LinkedMethod, request: Uint8Array): Promise<Buffer> {
     if (
       this.#waiting >= this.#parts.connectionsMax.operators * NODE_LIMITS.adminWaitingPart &&
@@ -185,7 +183,7 @@ export class AdminServer {
   }
 }
 
-/** Rejects with a `RefusalError`, which is `CALLER_LEFT` if the client has left, or its time is over. */
+/** Rejects with a `RefusalError`: `CALLER_LEFT` if the client has disconnected or its timeout has passed. */
 function askCore(
   { request: { headers }, accepted: { socket }, connection }: HttpExchange,
   method: LinkedMethod,
@@ -204,13 +202,13 @@ function askCore(
     const leave = (): void => onEnd(CALLER_LEFT)
     const opening = { method, request, authorization: headers.authorization ?? '', timeoutMs }
     const call = connection.open(opening, { onResponse: resolve, onEnd })
-    // gRPC libraries end a call at its deadline; here the client gets a response that says so.
+    // Enforce the timeout here, because no gRPC library does it on this port.
     const timeout = timeoutMs > 0 ? setTimeout(leave, timeoutMs) : undefined
     socket.once('close', leave)
   })
 }
 
-/** The core refuses while it loads its data, and the gateway if the core is hung. */
+/** Returns the readiness checks. If the core is loading or hung, its refusal becomes a failed check. */
 async function checksOf(exchange: HttpExchange): Promise<readonly Check[]> {
   try {
     return JSON.parse((await askCore(exchange, 'readiness')).toString())

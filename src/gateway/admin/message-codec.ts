@@ -6,10 +6,10 @@ import { RefusalError } from '../../protocol/refusal.js'
 
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(DESCRIPTORS)))
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!
-/** It drops a byte order mark. */
+/** Unlike `Buffer.toString`, a `TextDecoder` drops a byte order mark. */
 const DECODER = new TextDecoder()
 
-/** Converts JSON, as protobuf maps messages to it, to an encoded request. @throws RefusalError */
+/** Converts a request from protobuf's JSON mapping to its binary encoding. @throws RefusalError */
 export function requestFromJson(method: string, body: Buffer): Uint8Array {
   const { input } = METHODS[method]!
   try {
@@ -19,7 +19,7 @@ export function requestFromJson(method: string, body: Buffer): Uint8Array {
   }
 }
 
-/** Fields that are 0, false or empty are there as well. */
+/** The JSON includes fields that are 0, false or empty. */
 export function responseToJson(method: string, response: Uint8Array): string {
   const { output } = METHODS[method]!
   return toJsonString(output, fromBinary(output, response), { alwaysEmitImplicit: true })

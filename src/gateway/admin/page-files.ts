@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { AdminNode } from './admin-nodes.js'
 import type { HttpResponse } from './responses.js'
 
-/** What `npm run build` makes of src/cli/page/. */
+/** The build output of src/cli/page/. */
 const DIRECTORY = new URL('../../cli/page/', import.meta.url)
 
 const FILES: ReadonlyMap<string, { readonly file: string; readonly contentType: string }> = new Map([
@@ -14,10 +14,9 @@ const FILES: ReadonlyMap<string, { readonly file: string; readonly contentType: 
   ['/main.css', { file: 'main.css', contentType: 'text/css; charset=utf-8' }],
 ])
 
-/** By file. Each is read once: anybody can ask for it, and descriptors are limited. */
+/** Each file is cached, because anybody can request it and file descriptors are limited. */
 const contents = new Map<string, Buffer>()
 
-/** The file at this path, of a web page or of the contract; undefined if there is none. */
 export function pageFile(path: string): HttpResponse | undefined {
   const found = FILES.get(path)
   if (found === undefined) return undefined
@@ -26,7 +25,10 @@ export function pageFile(path: string): HttpResponse | undefined {
   return { status: 200, contentType: found.contentType, body }
 }
 
-/** The page may run its own scripts and no others, talk to nodes only, and not be shown inside of another page. */
+/**
+ * Returns the Content-Security-Policy: the page may run only its own scripts, talk only to nodes, and not be
+ * framed.
+ */
 export function securityPolicy(nodes: readonly AdminNode[]): string {
   const urls = nodes.map(({ url }) => url)
   return [

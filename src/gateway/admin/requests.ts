@@ -5,15 +5,14 @@ import type { AcceptedConnection } from '../../platform/net/accepted-connection.
 import { RefusalError } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 
-/** JSON takes about twice as much as protobuf. */
+/** JSON is about twice as large as protobuf. */
 export const REQUEST_BYTES_MAX = 2 * MESSAGE_BYTES_MAX.other
 export const REQUEST_MS_MAX = 10_000
-/** The values of `content-encoding` that `bodyOf` reads. */
 export const ENCODINGS: readonly string[] = ['identity', 'gzip']
 
 /**
- * Without TLS, a web site can have its name point to this node, and use it in the name of a visitor who can reach the node (DNS rebinding).
- * Browsers say from which site a request comes. `hostNames`: those of the nodes.
+ * Detects DNS rebinding: without TLS, a web site can point its own name at this node, and call it through a
+ * visitor's browser. True if the site's name is not among the nodes' `hostNames`.
  */
 export function isRebound(
   { headers }: IncomingMessage,
@@ -22,17 +21,17 @@ export function isRebound(
 ): boolean {
   if (isEncrypted) return false
   const isLocal = /^(::ffff:)?127\.|^::1$/.test(address)
-  // Other programs than browsers send no origin, and may know the node by any name.
+  // Only browsers send an origin. Other remote clients may know the node by any name.
   const site = headers.origin ?? (isLocal ? `http://${headers.host}` : undefined)
   if (site === undefined) return false
   if (site !== lastSite.site) lastSite = { site, name: nameIn(site) }
   return lastSite.name !== undefined && !hostNames.has(lastSite.name)
 }
 
-/** Most requests have the site of the one before, and parsing it is a twentieth of their cost. */
+/** Caches the last parsed site. Most requests repeat it, and parsing takes 5 % of a request's time. */
 let lastSite: { readonly site?: string; readonly name?: string | undefined } = {}
 
-/** Undefined for an IP address and for localhost. It is empty if the site is no URL. */
+/** Returns the site's host name: undefined for an IP address or localhost, and '' for an invalid URL. */
 function nameIn(site: string): string | undefined {
   const hostname = URL.canParse(site) ? new URL(site).hostname : ''
   return hostname === 'localhost' || isIP(hostname.replace(/^\[(.*)\]$/, '$1')) > 0 ? undefined : hostname
@@ -42,7 +41,10 @@ export function encodingOf({ headers }: IncomingMessage): string {
   return headers['content-encoding']?.trim().toLowerCase() || 'identity'
 }
 
-/** Undefined if the body is too large, or takes too long. Rejects with a `RefusalError` if it is not valid gzip. */
+/**
+ * Resolves with undefined if the body is too large or too slow. Rejects with a `RefusalError` for invalid
+ * gzip.
+ */
 export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
   const body = await receivedBody(request)
   if (body === undefined || encodingOf(request) !== 'gzip') return body
@@ -67,7 +69,8 @@ function receivedBody(request: IncomingMessage): Promise<Buffer | undefined> {
       pieces = []
       resolve(body)
     }
-    // The rest of a large body is dropped. If the request were destroyed, its client would not learn that it is too large.
+    // Discard the rest of an oversized body. Destroying the request would keep the error from reaching the
+    // client.
     request.on('data', (piece: Buffer) => {
       bytes += piece.length
       if (bytes > REQUEST_BYTES_MAX) end()

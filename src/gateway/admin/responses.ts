@@ -15,7 +15,7 @@ export interface HttpResponse {
   readonly body: string | Uint8Array
 }
 
-/** How the Connect protocol names the gRPC statuses that refusals have, and which HTTP status it gives them. */
+/** Maps gRPC statuses to the Connect protocol's error codes and HTTP statuses. */
 const CONNECT_ERRORS: Readonly<Record<number, readonly [code: string, httpStatus: number]>> = {
   [STATUS.CANCELLED]: ['canceled', 499],
   [STATUS.INVALID_ARGUMENT]: ['invalid_argument', 400],
@@ -39,10 +39,13 @@ export function text(status: number, body: string): HttpResponse {
   return { status, contentType: 'text/plain; charset=utf-8', body }
 }
 
-/** As the [Connect protocol](https://connectrpc.com/docs/protocol) defines it: errors are JSON in both formats. */
+/**
+ * Follows the [Connect protocol](https://connectrpc.com/docs/protocol), where errors are JSON even for
+ * protobuf requests.
+ */
 export function errorResponse(error: RefusalError): HttpResponse {
   const contentType = 'application/json'
-  // If it has left, nobody reads this.
+  // The call has timed out, or the client has disconnected and will not read this.
   if (error === CALLER_LEFT) return { status: 504, contentType, body: LATE }
   const [code, status] = CONNECT_ERRORS[grpcStatus(error.code)]!
   const refusal = toRefusal(error)
@@ -57,12 +60,12 @@ export function errorResponse(error: RefusalError): HttpResponse {
   return { status, contentType, body: JSON.stringify({ code, message: error.message, details }) }
 }
 
-/** Refuses a call before its request is read. The status is that of HTTP, and the body is that of any other error. */
+/** Refuses a call with the given HTTP status, before its request is read. */
 export function unreadCall(status: number, code: CodeName, message: string): HttpResponse {
   return { ...errorResponse(new RefusalError(code, message)), status }
 }
 
-/** As Kubernetes writes it: `ok`, or a line for each check. */
+/** Formats the checks as Kubernetes does: `ok`, or one line per check. */
 export function readiness(checks: readonly Check[], isVerbose: boolean): HttpResponse {
   const isReady = checks.every(({ problem }) => problem === undefined)
   if (isReady && !isVerbose) return text(200, 'ok\n')

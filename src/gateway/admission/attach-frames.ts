@@ -7,26 +7,35 @@ export interface RequestNumbers {
 }
 
 export interface FrameSink {
-  /** Whether a request that takes is to be refused now. */
+  /** True if new work must be refused now. */
   readonly refusesTakes: boolean
-  /** Until the welcome, no renewal is split off: the core must see that it has come in one frame with the hello. */
+  /**
+   * True until the welcome. Renewals are not split off meanwhile, because the core must see that they share
+   * the hello's frame.
+   */
   readonly awaitsWelcome: boolean
-  /** `piece` is a valid frame itself. Only renewals use the reserve: all other requests of a stream keep their order. */
+  /**
+   * `piece` is itself a valid frame. Only renewals have the purpose 'keeps', so all other requests of a
+   * stream stay in order.
+   */
   forward(purpose: CallPurpose, piece: Uint8Array, requests: number): void
 }
 
-/** The core handles a piece in one step, well within a millisecond. */
+/** A piece is small enough for the core to handle in well under a millisecond. */
 const PIECE = { requestsMax: 64, bytesMax: 8 * 1024 } as const
-/** A frame may have 400,000 requests. Beyond these numbers, they are forwarded in their order. */
+/**
+ * A frame may have 400,000 requests, so only this many are split off or refused. The rest are forwarded in
+ * order.
+ */
 const PER_FRAME = { renewalsMax: 8, refusalsMax: 1_024 } as const
 
-/** The tags of `AttachRequest.requests`, and of the slot and the seq of a `NumberedRequest`. */
+/** The protobuf tags of `AttachRequest.requests`, `NumberedRequest.slot` and `NumberedRequest.seq`. */
 const TAG = { requests: (2 << 3) | 2, slot: 1 << 3, seq: 2 << 3 } as const
-/** By their tags: the core skips a field with another wire type. */
+/** The key is the whole tag, because the core skips a field with the wrong wire type. */
 const OPERATION_BY_TAG = new Map(Object.values(OPERATIONS).map((row) => [(row.field << 3) | 2, row]))
 const FIELDS_MAX = 8
 
-/** Forwards the frame in pieces, and returns the requests that are left out because they are to be refused. */
+/** Forwards the frame in pieces. Returns the requests that it left out, which the caller must refuse. */
 export function splitFrame(frame: Uint8Array, sink: FrameSink): RequestNumbers[] {
   const reader = new RequestReader(frame)
   const refused: RequestNumbers[] = []
@@ -50,13 +59,13 @@ export function splitFrame(frame: Uint8Array, sink: FrameSink): RequestNumbers[]
       } else if (++count >= PIECE.requestsMax || reader.pos - from >= PIECE.bytesMax) cut(reader.pos)
     }
   } catch {
-    // The core fails at the same field, and ends the stream after the requests before it.
+    // Forward the malformed rest. The core fails at the same field, and ends the stream.
   }
   cut(frame.length)
   return refused
 }
 
-/** Reads one field of a frame. With `refusesTakes`, it returns the numbers of a request that takes. */
+/** Reads one field of a frame. With `refusesTakes`, it returns the slot and seq of a request for new work. */
 function requestIn(reader: RequestReader, refusesTakes: boolean): RequestNumbers | 'renewal' | undefined {
   const outer = reader.uint32()
   if (outer !== TAG.requests) return void reader.skipField(outer & 7)

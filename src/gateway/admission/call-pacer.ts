@@ -1,30 +1,38 @@
 import { FairQueue, QUANTUM_BYTES } from '../../collections/fair-queue.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** Calls that wait for the pacer in one line. */
+/** A group of calls that share one queue in the pacer. */
 export interface PacedFlow {
   readonly id: string
   readonly protocol: keyof typeof NODE_LIMITS.callsPerTurn
 }
 
-/** The weight of the calls in one turn. A flow begins one gRPC call in a round of the `FairQueue`, or several cheaper ones. */
+/**
+ * The total weight of the calls in one turn. A gRPC call weighs one `FairQueue` quantum, and other calls
+ * less.
+ */
 const TURN_WEIGHT = NODE_LIMITS.callsPerTurn.grpc * QUANTUM_BYTES
 
 /**
- * Keeps the turns of the event loop short: it begins only a few calls in each, and gives all flows an equal share. A renewal
- * needs up to four turns, and Node.js accepts one connection in each. All protocols must share one pacer, because one that
- * is not paced makes the turns long, and so starves those that are.
+ * Keeps event loop turns short by starting only a few calls in each, shared equally among flows. This matters
+ * because a renewal needs up to four turns, and Node.js accepts one connection per turn. All protocols must
+ * share one pacer, or an unpaced one would starve the rest.
  */
 export class CallPacer {
   readonly #waiting: FairQueue<() => void>
   #begunWeight = 0
 
-  /** Beyond the weight of `waitingMax` gRPC calls, calls begin at once: they take memory until they are served or refused. */
+  /**
+   * Once the equivalent of `waitingMax` gRPC calls is waiting, further calls start at once, because waiting
+   * calls use memory.
+   */
   constructor(waitingMax: number) {
     this.#waiting = new FairQueue(waitingMax * QUANTUM_BYTES)
   }
 
-  /** Returns true if this turn has room for the call, which the caller then begins. Otherwise it must `wait`. */
+  /**
+   * Returns true if this turn has room for the call, which the caller then begins. Otherwise it must `wait`.
+   */
   admits(flow: PacedFlow, calls = 1): boolean {
     if (this.#begunWeight >= TURN_WEIGHT) return false
     this.#count(calls * weightOf(flow))

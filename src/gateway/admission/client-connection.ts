@@ -15,21 +15,20 @@ import {
 } from './relayed-call.js'
 
 export interface ConnectionTerms extends CreditTerms {
-  /** Calls and streams at the same time. */
+  /** The limit on concurrent calls and streams. */
   readonly callsMax: number
-  /** Whether `Attach` streams take so little memory here that they don't count towards the calls of the gateway. */
+  /** True if `Attach` streams use so little memory that they don't count towards the gateway's call limit. */
   readonly hasLightStreams?: boolean
 }
 
-/** What a connection needs of its socket. */
 export type ClientSocket = Pick<
   AcceptedConnection,
   'key' | 'address' | 'owner' | 'selectors' | 'heldBytes' | 'hasUsedSession' | 'retain' | 'release'
 >
 
 /**
- * The calls of one connection of a client, whatever protocol it speaks. Every call reaches the core through here, with
- * the identity of the client.
+ * The calls of one client connection, in any protocol. Every call reaches the core through this class, which
+ * adds the client's identity.
  */
 export class ClientConnection {
   readonly relay: CallRelay
@@ -76,14 +75,17 @@ export class ClientConnection {
     return call
   }
 
-  /** Resolves with the encoded response of a unary call. Rejects with a `RefusalError`. Never settles if `close` cancels it. */
+  /**
+   * Resolves with the encoded response of a unary call. Rejects with a `RefusalError`. Never settles if
+   * `close` cancels it.
+   */
   exchange(opening: CallOpening): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       this.open(opening, { onResponse: resolve, onEnd: (refusal) => refusal && reject(refusal) })
     })
   }
 
-  /** As `exchange`, with messages that are not encoded. */
+  /** Like `exchange`, but encodes the request and decodes the response. */
   call<M extends UnaryMethod>(
     method: M,
     request: RequestTo<M>,
@@ -118,13 +120,11 @@ export class ClientConnection {
     return responseDeserialize(response) as ResponseOf<M>
   }
 
-  /** Cancels all calls. */
   close(): void {
     for (const call of this.#calls) call.cancel()
     this.credit.close()
   }
 
-  /** A call of this connection is over. */
   remove(call: ConnectionCall): void {
     this.#calls.delete(call)
     this.socket.release()

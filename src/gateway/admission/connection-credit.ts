@@ -9,10 +9,10 @@ import type { CallPacer, PacedFlow } from './call-pacer.js'
 import type { CoreLink, CreditSink } from './core-link.js'
 import type { CallRelay } from './relay.js'
 
-/** A frame of the link that needs credit: the beginning of a call, or a few requests of its stream. */
+/** A frame for the core that needs credit: the start of a call, or a few requests of its stream. */
 export interface ChargedFrame {
   readonly type: number
-  /** The frames of a call that is over are dropped. */
+  /** The frame is dropped if this call is over. */
   readonly call: { readonly number: number; readonly isOver: boolean; hasReachedCore: boolean }
   readonly payload: Uint8Array
   readonly requests: number
@@ -21,23 +21,23 @@ export interface ChargedFrame {
 }
 
 export interface CreditTerms {
-  /** Where calls with new work wait for the pacer. gRPC has none here: its calls wait before their request is read. */
+  /** The pacer queue for new work. gRPC passes none, because it paces calls before their request is read. */
   readonly flow?: PacedFlow
-  /** The protocol should stop reading its client, or may go on. */
+  /** Tells the protocol to stop or resume reading from its client. */
   readonly onPaused?: (isPaused: boolean) => void
 }
 
 interface CreditAccount {
   readonly number: number
   readonly share: PoolShare
-  /** The calls of a connection take turns. */
+  /** The frames that wait for credit, queued fairly by call. */
   readonly waiting: FairQueue<ChargedFrame>
 }
 
 /**
- * The admission of one connection. Its requests go to the core as far as its credit reaches, and the core returns the
- * credit when it has answered or queued them. Further requests wait here. When that backlog is full, the callers refuse
- * what takes. The connection is paused only as the last resort, because it then can't renew.
+ * Admission control for one connection. Requests go to the core while the connection has credit, which the
+ * core returns once it has answered or queued them. Further requests wait in a backlog. When that is full,
+ * callers refuse new work. The connection is paused only as a last resort, because it then can't renew.
  */
 export class ConnectionCredit implements CreditSink {
   readonly number: number
@@ -47,7 +47,7 @@ export class ConnectionCredit implements CreditSink {
   readonly #terms: CreditTerms
   readonly #accounts: Readonly<Record<CallPurpose, CreditAccount>>
   readonly #backlog: PoolShare
-  /** What had to wait since the backlog became full. */
+  /** The bytes added to the backlog since it became full. */
   #unrefusedBytes = 0
   #isPaused = false
   #isClosed = false
@@ -100,7 +100,7 @@ export class ConnectionCredit implements CreditSink {
     this.hold(bytes)
   }
 
-  /** Counts bytes that wait in the backlog. A negative number takes them out. */
+  /** Adds bytes to the backlog's size. A negative number subtracts them. */
   hold(bytes: number): void {
     if (bytes > 0 && this.#backlog.isFull) this.#unrefusedBytes += bytes
     this.#count(bytes)
@@ -119,7 +119,7 @@ export class ConnectionCredit implements CreditSink {
     this.#update()
   }
 
-  /** What the core still has stays counted until it is credited, so a new connection gets no new room. */
+  /** Requests that the core still has stay counted, so a client gains no credit by reconnecting. */
   close(): void {
     this.#isClosed = true
     for (const { waiting } of Object.values(this.#accounts)) {
@@ -153,12 +153,12 @@ export class ConnectionCredit implements CreditSink {
     const mustPause = this.#unrefusedBytes > NODE_LIMITS.unrefusedBytesMax
     if (mustPause === this.#isPaused) return
     this.#isPaused = mustPause
-    // Later, because a protocol that goes on reading sends frames.
+    // Notify later, because a protocol that resumes reading would reenter this class.
     queueMicrotask(() => this.#terms.onPaused?.(this.#isPaused))
   }
 }
 
-/** Requests that wait are still encoded, so they share one overhead. */
+/** A waiting frame is still encoded, so the overhead is charged once, not per request. */
 export function waitingBytesOf({ length }: Uint8Array): number {
   return length + NODE_LIMITS.requestOverheadBytes
 }

@@ -6,9 +6,9 @@ export const MEMORY_IS_FULL = 'connections fill the memory of this node; connect
 type Protocol = keyof typeof CONNECTION_MEMORY.protocolBytes
 
 /**
- * Refuses new connections before they take the gateway to its ceiling. What a connection costs depends on the client and on
- * Node.js, so the resident memory decides. The weights only show whether the connections are the cause: calls and buffers
- * have limits of their own, and a client that fills those must not keep others out.
+ * Refuses new connections before the gateway reaches its memory ceiling. The resident memory decides, because
+ * the cost of a connection varies. Estimated sizes (weights) only show whether connections are the cause, so
+ * that a client that fills the memory with calls and buffers does not keep others out.
  */
 export class ConnectionMemory {
   refused = 0
@@ -16,14 +16,17 @@ export class ConnectionMemory {
   readonly #weights = new Map<AcceptedConnection, number>()
   readonly #bytesByAddress = new Map<string, number>()
   #bytes = 0
-  /** Connections may always weigh this much. It rises to their peak, because the memory of closed ones stays resident, and is reused. */
+  /**
+   * Connections are always admitted up to this total weight. It rises to the peak weight, because the memory
+   * of closed connections stays resident and is reused.
+   */
   #grantedBytes: number
   readonly #grantedBytesMax: number
-  /** Connections of this weight were admitted without room, and none was closed for them. */
+  /** The weight of the connections admitted beyond the limit without evicting any. */
   #excessBytes = 0
   /**
-   * A few TLS handshakes may go on although there is no room. The memory of one that is then refused is freed late, so it counts
-   * until the time that it has here.
+   * The few TLS handshakes admitted without room, and the time until which each counts. A refused one keeps
+   * counting, because its memory is freed late.
    */
   readonly #spares = new Map<{ readonly address: string }, number>()
 
@@ -35,8 +38,9 @@ export class ConnectionMemory {
   }
 
   /**
-   * Returns false if it has refused the connection. Without room, a few handshakes continue, so that their clients learn the reason or
-   * get the room of a greedy address. The handshakes of that address are counted apart. No connection is closed before a handshake is done.
+   * Returns false if it has refused the connection. Without room, a few handshakes still continue, so that
+   * their clients learn the reason or can displace a greedy address. That address has a separate quota. A
+   * handshake alone evicts nobody.
    */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
     if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#admit(connection, CONNECTION_MEMORY.tlsBytes)
@@ -84,8 +88,8 @@ export class ConnectionMemory {
   }
 
   /**
-   * One address may fill the memory while nobody else needs it. A few connections of other addresses, such as health checks, cost it
-   * nothing. For each further one it gives up the same weight, down to its share. The resident memory does not fall when it does.
+   * Admits a connection at the expense of an address that has more than its share. The first few, such as
+   * health checks, evict nobody. Each further one evicts connections of equal weight from that address.
    */
   #admitWithoutRoom(connection: AcceptedConnection, bytes: number): boolean {
     const greedy = this.#greedyAddress()

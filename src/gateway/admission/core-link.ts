@@ -16,14 +16,12 @@ export interface CoreLinkOptions {
   readonly onControl: (message: unknown) => void
 }
 
-/** A connection of a client, as the link sees it. */
 export interface CreditSink {
   onCredit(purpose: CallPurpose, weight: number): void
 }
 
-/** A call in progress, as the link sees it. */
 export interface ResponseSink {
-  /** The call ends when the key with this fingerprint is withdrawn, which has signed its token. */
+  /** The fingerprint of the key that signed the call's token. The call ends if that key is withdrawn. */
   readonly signer?: string | undefined
   onResponse(response: Buffer): void
   /** Ends the call. Nothing is sent to the core. */
@@ -32,15 +30,14 @@ export interface ResponseSink {
   refuse(refusal: RefusalError): void
 }
 
-/** Numbers up to this are small integers in V8. */
+/** The limit keeps the numbers within V8's small integers. */
 const NUMBER_MAX = 2 ** 30 - 1
 
 /** The gateway's end of the link to the core: see `protocol/link.ts`. */
 export class CoreLink {
-  /** By their numbers on the link. */
   readonly calls = new Numbered<ResponseSink>()
   readonly connections = new Numbered<CreditSink>()
-  /** While it is set, new calls are refused with it. */
+  /** While this is set, new calls are refused with it. */
   refusal: RefusalError | undefined
   readonly #writer: CallFrameWriter
   readonly #reader: CallFrameReader
@@ -52,7 +49,6 @@ export class CoreLink {
     this.#onControl = onControl
   }
 
-  /** Bytes from the core. */
   receive(piece: Buffer): void {
     this.#reader.read(piece)
   }
@@ -61,7 +57,6 @@ export class CoreLink {
     this.#writer.add(FRAME.control, 0, Buffer.from(JSON.stringify(message)))
   }
 
-  /** Writes now what would be written at the end of this turn. */
   flush(): void {
     this.#writer.flush()
   }
@@ -91,7 +86,10 @@ function refusalIn(payload: Buffer): RefusalError | undefined {
   return payload.length === 0 ? undefined : RefusalError.in(Refusal.decode(payload))
 }
 
-/** Gives items numbers that were not used for a long time: frames for an earlier item may still be in flight. */
+/**
+ * Assigns numbers to items, and reuses a number as late as possible, because frames for its previous item may
+ * be in flight.
+ */
 class Numbered<Item> {
   readonly #byNumber = new Map<number, Item>()
   #last = 0

@@ -3,8 +3,9 @@ import type { KeysSnapshot, ReadKeysRequest } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 
 /**
- * Libraries read their key before they extend or release it, and such a read looks like any other. So if a read is
- * refused with `BUSY`, and the caller owns one of its keys, it is repeated as a call that keeps.
+ * Lets a holder's read pass under overload, because libraries read their key before they extend or release
+ * it. If a read gets `BUSY` and the caller owns one of its keys, it is repeated with the priority of a
+ * renewal.
  */
 export async function readSparingHolders(
   read: (request: ReadKeysRequest) => Promise<KeysSnapshot>,

@@ -2,7 +2,7 @@ import { ABSENT, type SwapRequest, type SwapResponse, wasNotDone } from '../../p
 import type { RefusalError } from '../../protocol/refusal.js'
 
 const MERGED_MAX = 64
-/** So that the values of a merged swap stay far below its limit. */
+/** Swaps with larger values are not merged, so that a merged swap stays far below its size limit. */
 const VALUE_BYTES_MAX = 256
 
 interface WaitingSwap {
@@ -10,24 +10,23 @@ interface WaitingSwap {
   readonly resolve: (response: SwapResponse | Promise<SwapResponse>) => void
 }
 
-/** The swaps of one kind, and the names of their keys. */
 class SwapBatch {
   readonly swaps: WaitingSwap[] = []
   readonly names = new Set<string>()
 }
 
 /**
- * Sends the swaps of one client together: those that take one key each in one swap, and those that remove one in another. That costs
- * the cluster little more than one of them. A swap performs all of its writes or none, so if it has not been applied, each is sent alone.
+ * Batches one client's swaps: single-key acquires into one swap, and removals into another. A batch costs the
+ * cluster little more than one swap. It is all or nothing, so if it is not applied, each swap is sent alone.
  */
 export class MergedSwaps {
   readonly #send: (request: SwapRequest) => Promise<SwapResponse>
   readonly #later: (flush: () => void) => void
-  /** Removals are apart, because they pass rate limits and shortages. */
+  /** Removals are batched separately, because they are exempt from rate limits and shortages. */
   readonly #waiting = { take: new SwapBatch(), remove: new SwapBatch() }
   #wasRefused = false
 
-  /** Swaps are gathered until `later` calls back. All must be tentative, or none. */
+  /** Swaps are collected until `later` calls back. Either all must be tentative, or none. */
   constructor(send: (request: SwapRequest) => Promise<SwapResponse>, later: (flush: () => void) => void) {
     this.#send = send
     this.#later = later
@@ -53,7 +52,7 @@ export class MergedSwaps {
     else this.#sendEach(swaps)
   }
 
-  /** `isCounted`: they have counted toward the rate already, in a merged swap. */
+  /** `isCounted` is true if a merged swap has already charged these swaps to the rate limit. */
   #sendEach(swaps: readonly WaitingSwap[], isCounted = false): void {
     for (const { request, resolve } of swaps)
       resolve(this.#send(isCounted ? { ...request, requests: 0 } : request))
@@ -66,12 +65,13 @@ export class MergedSwaps {
     try {
       response = await this.#send({ ...swaps[0]!.request, keys, deadlineMs, requests: swaps.length })
     } catch (error) {
-      // Without a leader, each would only wait for one again.
+      // Do not retry singly if the outcome is unknown, or if each swap would just wait for a leader again.
       if (!wasNotDone(error) || (error as RefusalError).code === 'NOT_LEADER') {
         for (const { resolve } of swaps) resolve(Promise.reject(error))
         return
       }
-      // A client that meets a quota or a permission does so again, and the audit log should name the key that was refused.
+      // Stop merging: the client will probably be refused again, and the audit log should name the refused
+      // key.
       this.#wasRefused = true
       return this.#sendEach(swaps, (error as RefusalError).code !== 'BUSY')
     }
@@ -85,7 +85,10 @@ export class MergedSwaps {
   }
 }
 
-/** Undefined if it is sent alone. An extension is: it has the lane for renewals. A second key may be compared. */
+/**
+ * Returns the batch that a swap may join, or undefined. Extensions are sent alone, to keep their priority. A
+ * second key is allowed only if it is not written.
+ */
 function kindOf({ keys }: SwapRequest): 'take' | 'remove' | undefined {
   if (keys.length === 0 || keys.length > 2 || keys[1]?.write !== undefined) return undefined
   const { seen, write } = keys[0]!

@@ -13,7 +13,7 @@ export const BACKLOG_IS_FULL = busy(
   'this connection sends faster than the node can serve it; repeat the request later',
 )
 
-/** What the connections of all ports share: the way to the core, the credit, the pacers, and the count of their calls. */
+/** The state that all connections share: the link to the core, the credit, the pacers and the call count. */
 export class CallRelay {
   readonly link: CoreLink
   readonly readCredential: ReadCredential
@@ -23,7 +23,7 @@ export class CallRelay {
   readonly pacers: Readonly<Record<CallPurpose, CallPacer>>
   calls = 0
   callsRefused = 0
-  /** Called before a call whose response has the figures of the gateway. */
+  /** Called before a call whose response includes the gateway's statistics. */
   beforeStatus: () => void = () => undefined
   /** Called whenever a call begins or ends. */
   onProgress: () => void = () => undefined
@@ -37,19 +37,22 @@ export class CallRelay {
     this.pacers = { takes: new CallPacer(2 * callsMax), keeps: new CallPacer(callsMax) }
   }
 
-  /** Why a connection that has `own` calls, and may have `ownMax`, gets no further one. Undefined if it does. */
+  /**
+   * Returns the refusal for another call on a connection that has `own` of its `ownMax` calls, or undefined
+   * if there is room.
+   */
   refusalOf(purpose: CallPurpose, own: number, ownMax: number, isCounted: boolean): RefusalError | undefined {
     const { spareCalls, callParts } = NODE_LIMITS
     if (own >= ownMax + (purpose === 'keeps' ? spareCalls : 0))
       return busy(`${ownMax} calls are in progress on this connection; repeat this one later, or on another`)
-    // The last part of each kind of room is for connections with few calls, so that no pipeline can use it up.
+    // Connections with few calls may use more of the gateway's limit, so that a pipelining client can't
+    // exhaust it.
     const part = callParts[purpose][own < callParts.fewCalls ? 'few' : 'many']
     if (!isCounted || this.calls < this.callsMax * part) return undefined
     return busy(`${this.calls} calls are in progress here; repeat this one later, or at another node`)
   }
 }
 
-/** Undefined if a request of this call may be that large. */
 export function sizeRefusal(method: LinkedMethod, { length }: Uint8Array): RefusalError | undefined {
   const max = MESSAGE_BYTES_MAX[method === 'attach' || method === 'setAccessPolicy' ? method : 'other']
   if (length <= max) return undefined

@@ -12,22 +12,25 @@ import { BACKLOG_IS_FULL, type CallRelay, sizeRefusal } from './relay.js'
 
 export interface CallOpening {
   readonly method: LinkedMethod
-  /** Encoded. Only `Attach` may begin without one. */
+  /** The encoded request. Only `Attach` may begin without one. */
   readonly request: Uint8Array | undefined
-  /** As in the header of that name; empty if the client has no token. */
+  /** The `authorization` header, or '' if the client has no token. */
   readonly authorization: string
-  /** How long the client waits; 0 if as long as it takes. The core refuses the call shortly before that, if it has no leader. */
+  /**
+   * The client's timeout, or 0 for none. Without a leader, the core refuses the call shortly before it
+   * expires.
+   */
   readonly timeoutMs: number
-  /** By default, it follows from the method. */
+  /** The default is the method's purpose. */
   readonly purpose?: CallPurpose
   /** How many calls of the client were merged into this one. The default is 1. */
   readonly mergedCalls?: number
 }
 
-/** Neither is called from within `open`, or after `cancel`. */
+/** Neither method is called from within `open`, or after `cancel`. */
 export interface CallListener {
   onResponse(response: Buffer): void
-  /** Called once. Without a refusal, the call has succeeded. */
+  /** Called once. `refusal` is undefined if the call has succeeded. */
   onEnd(refusal: RefusalError | undefined): void
 }
 
@@ -37,12 +40,11 @@ export interface RelayedCall {
   send(request: Uint8Array): void
   /** Asks `Attach` to send no more responses for now. */
   pause(): void
-  /** Ends a pause. Other streaming calls need it after each response. */
+  /** Ends a pause. Streaming calls other than `Attach` must be resumed after each response. */
   resume(): void
   cancel(): void
 }
 
-/** What a call needs of its connection. */
 interface CallHost {
   readonly relay: CallRelay
   readonly credit: ConnectionCredit
@@ -59,12 +61,10 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
   hasReachedCore = false
   signer: string | undefined
   readonly #host: CallHost
-  /** Undefined when the call is over. */
   #listener: CallListener | undefined
-  /** The frames that have come while its token is verified. Undefined afterwards. */
+  /** The frames that arrive while the token is being verified. Undefined afterwards. */
   #early: Uint8Array[] | undefined = []
   #isAnswered = false
-  /** The core sends nothing until the next `resume`. */
   #isPaused = false
 
   constructor(host: CallHost, method: LinkedMethod, listener: CallListener) {
@@ -82,7 +82,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     return !this.#isAnswered
   }
 
-  /** A client that does not read gets no refusals either. */
+  /** A paused stream gets no refusals, because its client is not reading. */
   get refusesTakes(): boolean {
     return this.#isAnswered && !this.#isPaused && this.#host.credit.isBacklogFull
   }
@@ -125,7 +125,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
       this.onResponse(Buffer.from(AttachResponse.encode({ ...NO_RESPONSE, replies }).finish()))
   }
 
-  /** A hello may resume a session, so a stream uses the reserve until its welcome. */
+  /** Until the welcome, every frame uses the credit for renewals, because the hello may resume a session. */
   forward(purpose: CallPurpose, payload: Uint8Array, requests: number): void {
     this.#host.credit.send(this.#isAnswered ? purpose : 'keeps', {
       type: FRAME.message,
@@ -165,7 +165,10 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     this.#finish()?.onEnd(refusal)
   }
 
-  /** These need no credit: each follows the beginning of the call, or one of its responses. */
+  /**
+   * Sends a pause, resume or end frame. These need no credit, because each follows the call's start or a
+   * response.
+   */
   #signal(type: number): void {
     if (!this.isOver && this.hasReachedCore) this.#host.relay.link.send(type, this.number)
   }
@@ -177,7 +180,6 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     return early
   }
 
-  /** Returns the listener, unless the call was over before. */
   #finish(): CallListener | undefined {
     const listener = this.#listener
     if (listener === undefined) return undefined
@@ -189,7 +191,10 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
   }
 }
 
-/** Other calls end within seconds, and refusing one that is in progress would hide its outcome. */
+/**
+ * True for long-lived calls. Only these end when their signing key is withdrawn, because aborting a short
+ * call would hide its outcome.
+ */
 function mayLast(method: LinkedMethod): boolean {
   return (
     method === 'acquire' || (method !== 'metrics' && method !== 'readiness' && METHODS[method].responseStream)

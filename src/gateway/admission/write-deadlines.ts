@@ -1,13 +1,13 @@
 import { hostMs, systemClock } from '../../platform/clock.js'
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
 
-/** A gateway that is never idle is assumed to have read its backlog this many ticks after a stall. */
+/** A gateway that is never idle is assumed to have caught up this many ticks after a stall. */
 const CATCH_UP_TICKS_MAX = 6
 
 /**
- * Gives the commands of Redis and etcd their deadlines. A socket does not say when its bytes arrived, and after a stall
- * they may be old. So a command counts as having arrived at the tick before the last one: the event loop has had a whole
- * interval since then to read what was older.
+ * Assigns deadlines to Redis and etcd commands. A socket does not say when its bytes arrived, and after a
+ * stall they may be old. So a command is dated to the second-to-last tick: the event loop has had a whole
+ * interval since then to read anything older.
  */
 export class WriteDeadlines {
   readonly #nowMs: () => number
@@ -29,7 +29,7 @@ export class WriteDeadlines {
     return this.#nowMs() >= deadlineMs
   }
 
-  /** An interval timer calls this with the total time for which the event loop has had nothing to read. */
+  /** Must be called at regular intervals, with the event loop's total idle time. */
   onTick(idleMs: number): void {
     const nowMs = this.#nowMs()
     const tickedMs = this.#tickedMs ?? nowMs

@@ -1,4 +1,4 @@
-/** What clients ask about the cluster and about themselves before they lock. */
+/** The etcd calls for authentication, members, status and alarms. */
 import { AccessVerb, type GetStatusResponse, NodeRole } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { ConnectedCore } from './connected-core.js'
 import { ETCD_ERRORS, isRefusedAs, notServed } from './etcd-error.js'
@@ -13,13 +13,15 @@ import type {
   EtcdStatusResponse,
 } from './wire/etcd.js'
 
-/** The version of the API. Clients parse it, and choose features by it. */
+/** The etcd version that we report. Clients choose features by it. */
 const ETCD_VERSION = '3.5.0'
 const OWN_ACCESS = { user: '', roles: [], verb: AccessVerb.READ, resource: '' }
-/** What metadata can carry. */
+/** The characters that gRPC metadata can carry. */
 const TOKEN = /^[\x21-\x7e]+$/
 
-/** The password is a token of Lockkeeper. The client gets it back, and sends it with each call. */
+/**
+ * The password is a Lockkeeper token. The client gets it back as its etcd token, and sends it with each call.
+ */
 export async function authenticate(
   core: ConnectedCore,
   { password }: EtcdAuthenticateRequest,
@@ -27,7 +29,7 @@ export async function authenticate(
   const token = password.trim().replace(/^Bearer +/i, '')
   if (TOKEN.test(token))
     try {
-      // A holder may make this call beyond its rate, and without a role.
+      // Check the token with an empty read, which needs no role and is spared by load shedding.
       await core.withToken(token).call('readKeys', { keys: [], queues: [], isConfirmed: true })
       return { header: headerAt(0), token }
     } catch (error) {
@@ -47,7 +49,10 @@ async function isAccessControlled(core: ConnectedCore): Promise<boolean> {
   }
 }
 
-/** Clients that sync move to the addresses of the voters. Without a leader, a node marks only itself as a learner. */
+/**
+ * Clients use this list to find the voters. Without a leader, a node does not know the roles, and can mark
+ * only itself as a learner.
+ */
 export async function memberList(core: ConnectedCore): Promise<EtcdMemberListResponse> {
   const node = await core.call('getStatus', {})
   const listed = await fromLeader(node, () => core.call('listMembers', {}))
@@ -66,7 +71,7 @@ export async function memberList(core: ConnectedCore): Promise<EtcdMemberListRes
   return { header: headerOf(node, 0), members }
 }
 
-/** As in etcd, a node replies without a leader too. It names one only if a majority has just confirmed it. */
+/** As in etcd, this works without a leader. It names a leader only if a majority has just confirmed it. */
 export async function status(core: ConnectedCore): Promise<EtcdStatusResponse> {
   const node = await core.call('getStatus', {})
   const { topology, term, commitIndex, appliedIndex, role, shortage, results } = node
@@ -74,7 +79,8 @@ export async function status(core: ConnectedCore): Promise<EtcdStatusResponse> {
     core.call('readKeys', { keys: [], queues: [], isConfirmed: true }),
   )
   const leader = read === undefined ? 0 : topology!.leaderId
-  // Stored results are the only data with a quota in bytes. etcdctl divides by the size.
+  // Report the size of the stored results, the only data with a byte quota. Avoid 0, because etcdctl divides
+  // by it.
   const dbSize = Math.max(1, results?.usedBytes ?? 0)
   return {
     header: headerOf(node, read?.revision ?? 0),
@@ -93,7 +99,7 @@ export async function status(core: ConnectedCore): Promise<EtcdStatusResponse> {
   }
 }
 
-/** Health checks list the alarms. There are none. */
+/** Returns an empty list of alarms, because health checks ask for it. */
 export async function alarms(core: ConnectedCore, { action }: EtcdAlarmRequest): Promise<EtcdHeaderResponse> {
   if (action !== 0) throw notServed('changing an alarm')
   return { header: headerOf(await core.call('getStatus', {}), 0) }

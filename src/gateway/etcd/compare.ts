@@ -2,14 +2,14 @@ import { notServed } from './etcd-error.js'
 import { NO_LEASE } from './key-names.js'
 import { type EtcdCompare, EtcdCompared, type EtcdKeyValue, EtcdRelation } from './wire/etcd.js'
 
-/** @throws EtcdError */
+/** @throws EtcdError if the comparison is not supported */
 export function checkCompare({ rangeEnd, relation, target }: EtcdCompare): void {
   if (rangeEnd.length > 0) throw notServed('a comparison of a range')
   if (EtcdRelation[relation] === undefined || EtcdCompared[target] === undefined)
     throw notServed('this kind of comparison')
 }
 
-/** An absent key has revisions, version and lease 0. Any comparison of its value fails. */
+/** For an absent key, the revisions, version and lease are 0, and any value comparison is false. */
 export function isTrueOf(compare: EtcdCompare, found: EtcdKeyValue | undefined): boolean {
   if (compare.target === EtcdCompared.VALUE && found === undefined) return false
   const difference = differenceOf(compare, found)

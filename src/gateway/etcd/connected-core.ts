@@ -15,7 +15,9 @@ import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { ETCD_ERRORS, isRefusedAs } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 
-/** The watches of one connection leave room for the calls that release what the watches wait for. */
+/**
+ * Watches may use only part of a connection's calls, which leaves room for the releases that they wait for.
+ */
 const WATCHES_MAX = (NODE_LIMITS.grpcCallsMax * 3) / 4
 const TOO_MANY_WATCHES = new RefusalError(
   'LIMIT',
@@ -24,18 +26,17 @@ const TOO_MANY_WATCHES = new RefusalError(
 
 const WRITES: ReadonlySet<UnaryMethod> = new Set(['swap', 'grantLease', 'revokeLease'] as const)
 
-/** A merged swap has no deadline. The core answers it in time for a call that has this much left. */
+/** A merged swap has no timeout, so only calls with at least this much time left are merged. */
 const MERGED_TIMEOUT_MS_MIN = 15_000
 
-/** The mean pause of `keepTrying`. It varies, because thousands of waiters may have failed together. */
+/** The mean pause of `keepTrying`. It has jitter, because thousands of waiters may have failed together. */
 const RETRY_MS = 1_000
 
 interface EtcdCallTerms {
-  /** It is empty if the client has none. */
+  /** The client's token, or ''. */
   readonly token: string
-  /** See `TimedWrite`. */
   readonly writeDeadlineMs: number
-  /** Says how long a call may take now: see `CallOpening`. */
+  /** Returns the timeout for a call to the core that starts now: see `CallOpening`. */
   readonly timeoutMs: () => number
   /** The client wants its watches to end when the node has no leader. */
   readonly needsLeader: boolean
@@ -43,17 +44,17 @@ interface EtcdCallTerms {
 }
 
 /**
- * The calls of one connection. Those beyond its limit wait for their turn, because clients of etcd don't repeat a write that
- * is refused. The streams of HTTP/2 bound how many can wait.
+ * Limits one connection's concurrent calls. Excess calls wait, because etcd clients don't retry a refused
+ * write. The HTTP/2 stream limit bounds the queue.
  */
 class CallTurns {
   watches = 0
-  /** These are the acquires and releases with the token of the last one. */
+  /** The batcher for acquires and releases. It is replaced when a call has a different token. */
   merged: { readonly authorization: string; readonly swaps: MergedSwaps } | undefined
   #calls = 0
   readonly #waiting = new Fifo<() => void>()
 
-  /** Undefined if the call may begin at once. `end` must follow. */
+  /** Returns a promise to wait for, or undefined if the call may begin at once. `end` must follow. */
   begin(): Promise<void> | undefined {
     if (this.#calls++ < NODE_LIMITS.grpcCallsMax) return undefined
     return new Promise((resolve) => this.#waiting.push(resolve))
@@ -67,12 +68,16 @@ class CallTurns {
 
 const turnsByConnection = new WeakMap<GrpcConnection, CallTurns>()
 
-/** The core, as one call of a client reaches it: within the limits of its connection, and with its identity. */
+/**
+ * Calls the core on behalf of one etcd call, with its client's identity and within its connection's limits.
+ */
 export class ConnectedCore implements KeyCore {
   readonly #connection: GrpcConnection
   readonly #terms: EtcdCallTerms
   readonly #turns: CallTurns
-  /** The deadline of its writes. It begins again after the call has waited for a lock, and for each attempt to undo one. */
+  /**
+   * The deadline for writes. It restarts after each wait for a lock, and for each attempt to undo a write.
+   */
   #deadlineMs: number
 
   constructor(connection: GrpcConnection, terms: EtcdCallTerms) {
@@ -104,15 +109,15 @@ export class ConnectedCore implements KeyCore {
   }
 
   /**
-   * Runs work that must learn what it has written, and undo it, after its client has left. Neither the deadline of the
-   * client nor the end of its connection cancels the calls of that work.
+   * Runs work that must be able to undo its writes after the client has left. Neither the client's deadline
+   * nor a disconnect cancels its calls.
    */
   outlastClient<T>(work: (core: KeyCore) => Promise<T>): Promise<T> {
     const terms = { ...this.#terms, timeoutMs: () => 0, outlastsClient: true }
     return this.#connection.outlast(() => work(new ConnectedCore(this.#connection, terms)))
   }
 
-  /** To be called within `outlastClient`. */
+  /** Must be called within `outlastClient`. */
   async keepTrying(attempt: () => Promise<boolean>): Promise<void> {
     const succeeds = (): Promise<boolean> => {
       this.#renewDeadline()
@@ -125,7 +130,7 @@ export class ConnectedCore implements KeyCore {
     })
   }
 
-  /** Outside `outlastClient`, it may never settle if the connection closes meanwhile. */
+  /** Outside `outlastClient`, the promise may never settle if the connection closes. */
   async call<M extends UnaryMethod>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
     const { client, accepted } = this.#connection
     const turn = this.#turns.begin()
@@ -164,7 +169,7 @@ export class ConnectedCore implements KeyCore {
       for (;;) {
         if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
         yield* this.#snapshots(request, signal)
-        // The client has seen later revisions by now.
+        // Restart from the present, because the client has already seen later revisions.
         request = { ...request, fromRevision: 0 }
       }
     } catch (error) {
@@ -176,8 +181,8 @@ export class ConnectedCore implements KeyCore {
   }
 
   /**
-   * Returns if the core interrupts the watch, as it does after installing a snapshot. A node without a leader refuses the
-   * next one. The core sends a response only when the one before has been taken, so there is one at most.
+   * Yields one watch's responses, and returns if the core interrupts the watch, as after installing a
+   * snapshot. The core sends a response only after `resume`, so at most one is buffered.
    */
   async *#snapshots(query: WatchKeysRequest, signal: AbortSignal): AsyncGenerator<KeysSnapshot, void> {
     const { requestSerialize, responseDeserialize } = KEY_CALLS.watchKeys

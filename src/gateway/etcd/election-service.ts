@@ -1,4 +1,7 @@
-/** The Election service. The leader is the holder of the name, so it may be a native client, behind the gate. */
+/**
+ * etcd's Election service. The leader is the name's holder. If that is a native client, the gate stands for
+ * it: see view.ts.
+ */
 import type { KeyState, KeyWrite } from '../../protocol/key-calls.js'
 import { ETCD_ERRORS } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
@@ -18,7 +21,7 @@ import type {
   EtcdProclaimRequest,
 } from './wire/etcd.js'
 
-/** A write is given up if the same leader proclaims this often meanwhile. */
+/** A write gives up after this many conflicts with the same leader's proclamations. */
 const SWAPS_MAX = 16
 
 export async function campaign(
@@ -42,7 +45,7 @@ export async function proclaim(core: KeyCore, request: EtcdProclaimRequest): Pro
   return { header: headerAt(revision) }
 }
 
-/** It succeeds if the key is gone already. */
+/** Succeeds even if the key is already gone. */
 export async function resign(core: KeyCore, request: EtcdProclaimRequest): Promise<EtcdHeaderResponse> {
   const { revision } = await writeAs(core, request.leader, { kind: 'remove' }, () => true)
   return { header: headerAt(revision) }
@@ -56,7 +59,7 @@ export async function leader(core: KeyCore, { name }: EtcdLeaderRequest): Promis
   return { header: headerAt(snapshot.revision), kv }
 }
 
-/** Sends each leader and each of its values, as far as this node sees them. Rejects when it ends. */
+/** Sends each leader and value that this node sees. It ends only by rejecting. */
 export async function observe(
   core: KeyCore,
   { name }: EtcdLeaderRequest,
@@ -73,7 +76,7 @@ export async function observe(
   }
 }
 
-/** Writes the key of the leader if it is still the same, and `mayWrite` it. */
+/** Writes the leader's key, unless it has been recreated or `mayWrite` returns false. */
 async function writeAs(
   core: KeyCore,
   leaderKey: EtcdLeaderKey | undefined,

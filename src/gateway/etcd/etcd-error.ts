@@ -3,7 +3,7 @@ import { type CodeName, grpcStatus, RefusalError, STATUS } from '../../protocol/
 const UNKNOWN = 2
 const OUT_OF_RANGE = 11
 
-/** A status of gRPC, as an etcd client gets it. */
+/** An error with the gRPC status that an etcd client receives. */
 export class EtcdError extends Error {
   override readonly name = 'EtcdError'
 
@@ -17,7 +17,7 @@ export class EtcdError extends Error {
 
 const ofServer = (status: number, text: string): EtcdError => new EtcdError(status, `etcdserver: ${text}`)
 
-/** Clients compare these texts. */
+/** These texts must match etcd's, because clients compare them. */
 export const ETCD_ERRORS = {
   emptyKey: ofServer(STATUS.INVALID_ARGUMENT, 'key is not provided'),
   keyNotFound: ofServer(STATUS.INVALID_ARGUMENT, 'key not found'),
@@ -44,19 +44,19 @@ export const ETCD_ERRORS = {
   leaderMissing: new EtcdError(UNKNOWN, '"leader" field must be provided'),
 } as const
 
-/** etcd would let a waiter without a key go on, as if it held the lock. */
+/** The error for a waiter whose key is gone. etcd would let it proceed as if it held the lock. */
 export const WAITER_GONE = lockkeeperError(
   STATUS.FAILED_PRECONDITION,
   'the lock was not granted: the key that waited for it was deleted, or its lease has ended; lock again, with a live lease',
 )
 
-/** A recipe that did not see these keys would let all their owners work at once. */
+/** The prefix is refused, because hiding these keys would let all their owners work at once. */
 export const OTHER_KEYS = notServed('a prefix with keys other than NAME/LEASE, which are separate locks,')
 
 const BY_CODE: Readonly<Partial<Record<CodeName, EtcdError>>> = {
   BUSY: ETCD_ERRORS.tooManyRequests,
   NOT_LEADER: ETCD_ERRORS.noLeader,
-  // After these two, the outcome of a write is unknown.
+  // After these two refusals, the outcome of a write is unknown.
   NO_LEADER: ETCD_ERRORS.timedOut,
   STOPPING: ETCD_ERRORS.timedOut,
   SESSION_EXPIRED: ETCD_ERRORS.leaseNotFound,
@@ -64,7 +64,7 @@ const BY_CODE: Readonly<Partial<Record<CodeName, EtcdError>>> = {
   PERMISSION_DENIED: ETCD_ERRORS.permissionDenied,
 }
 
-/** For a case that etcd does not have. */
+/** Creates an error that has no equivalent in etcd. */
 export function lockkeeperError(status: number, text: string): EtcdError {
   return new EtcdError(status, `lockkeeper: ${text}`)
 }
@@ -75,7 +75,7 @@ export function notServed(what: string): EtcdError {
   return new EtcdError(STATUS.UNIMPLEMENTED, `${what} is not supported: ${server}; see docs/use/etcd.md`)
 }
 
-/** Undefined if the error is a defect of ours. */
+/** Returns undefined for an unexpected error, which is a bug. */
 export function asEtcdError(error: unknown): EtcdError | undefined {
   if (error instanceof EtcdError) return error
   if (!(error instanceof RefusalError)) return undefined

@@ -15,9 +15,12 @@ import { deleteRange, put, range, txn } from './txn.js'
 import { WatchStream } from './watch-stream.js'
 import * as wire from './wire/etcd.js'
 
-/** The renewals that one stream may have in progress. */
+/** The limit on concurrent renewals in one stream. */
 const RENEWALS_MAX = 128
-/** A request in a stream has room for the two ends of a range. A paused stream keeps 16 requests, which are not counted. */
+/**
+ * The size limit for a streamed request, enough for both ends of a range. It is low because a paused stream
+ * buffers 16 requests uncounted.
+ */
 const STREAMED_BYTES_MAX = 2 * 1024
 const MALFORMED = lockkeeperError(
   STATUS.INVALID_ARGUMENT,
@@ -32,7 +35,7 @@ interface WireMessage<Message> {
 interface EtcdMethod {
   readonly kind: 'unary' | 'serverStream' | 'bidi'
   readonly decode: (bytes: Buffer) => unknown
-  /** `request` and `reply` are undefined for the kinds that have none. */
+  /** `request` is undefined for 'bidi' methods, and `reply` for all but 'unary' ones. */
   readonly serve: (call: ServedCall, request: never, reply: sendUnaryData<Buffer>) => void
 }
 
@@ -83,7 +86,9 @@ const SERVED: Readonly<Record<string, EtcdMethod>> = {
   },
 }
 
-/** The other calls of etcd, by service. Their refusal says what this server is. */
+/**
+ * etcd's remaining calls, by service. They are registered so that their refusal can say what this server is.
+ */
 const REFUSED = {
   KV: 'Compact',
   Lease: 'LeaseLeases',
@@ -138,7 +143,7 @@ function refusing(name: string): EtcdMethod {
   return unary(wire.EtcdEmpty, wire.EtcdEmpty, () => Promise.reject(notServed(name)))
 }
 
-/** As in etcd, the watches go on after the client has sent its last request. The stream then ends with its last watch. */
+/** As in etcd, watches continue after the client half-closes. The stream then ends with its last watch. */
 function serveWatches(call: ServedCall): void {
   const responses = call.responses(encoder(wire.EtcdWatchResponse))
   const watches = new WatchStream(call.core, responses)
@@ -160,7 +165,10 @@ function serveObserver(call: ServedCall, request: wire.EtcdLeaderRequest | EtcdE
   else observe(call.core, request, responses, call.signal).catch(responses.fail)
 }
 
-/** Returns an error in place of a request: gRPC would turn one that is thrown into INTERNAL, which clients repeat. */
+/**
+ * The decoder returns errors instead of throwing them, because gRPC would report INTERNAL, which clients
+ * retry.
+ */
 function decoder<Request>(
   type: WireMessage<Request>,
   bytesMax: number = MESSAGE_BYTES_MAX.other,

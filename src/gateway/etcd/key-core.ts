@@ -4,15 +4,17 @@ import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
 export type KeyMethod = Exclude<keyof typeof KEY_CALLS, 'watchKeys' | 'watchFreed'>
 
 /**
- * All that the logic of the adapter needs: the key calls, in the name of one client. The gateway makes them over the
- * connection of that client, and the simulation over its network. Both fail with a `RefusalError`.
+ * The key calls that the etcd adapter makes on behalf of one client. The gateway and the simulation each
+ * implement them. They fail with a `RefusalError`.
  */
 export interface KeyCore {
-  /** Describes the client to operators. */
   readonly label: string
   call<M extends KeyMethod>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>>
-  /** Resolves after the first attempt. While an attempt resolves with false, another one follows in the background. */
+  /**
+   * Repeats `attempt` until it resolves with true. Only the first attempt is awaited; the rest run in the
+   * background.
+   */
   keepTrying(attempt: () => Promise<boolean>): Promise<void>
-  /** The responses of `watchKeys`. It ends only by throwing, which it does at once when `signal` is aborted. */
+  /** Yields the responses of `watchKeys`. It ends only by throwing, at once if `signal` is aborted. */
   watch(query: WatchKeysRequest, signal: AbortSignal): AsyncIterable<KeysSnapshot>
 }

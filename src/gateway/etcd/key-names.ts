@@ -1,6 +1,6 @@
 /**
- * Which claim a key of etcd stands for. `name/<its lease>`, in hex or in decimal, is a queue key of `name`. `name/!` is the
- * gate of `name`. Any other key is the raw key of the name with the same text.
+ * Maps etcd keys to claims. `name/<its lease>`, in hex or decimal, is a queue key of `name`. `name/!` is the
+ * gate of `name` (see view.ts). Any other key is a raw key, which locks the name with the same text.
  */
 import { isUtf8 } from 'node:buffer'
 import type { KeyId, LeaseId, QueueQuery } from '../../protocol/key-calls.js'
@@ -8,21 +8,20 @@ import { STATUS } from '../../protocol/refusal.js'
 import { ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
 
 export const GATE = '!'
-/** The lease of a request or a key that has none. */
 export const NO_LEASE = '0'
 
 const SLASH = 0x2f
 const LIKE_A_LEASE = /^-?0{0,40}[1-9a-f][0-9a-f]{0,19}$/i
 const NOT_IN_A_NAME = /^\ufeff|[\p{Cc}\ufffd]/u
 
-/** Undefined if no claim can have this key. @throws EtcdError */
+/** Returns undefined if the key is not a valid name. @throws EtcdError */
 export function textOf(key: Buffer): string | undefined {
   if (key.length === 0) throw ETCD_ERRORS.emptyKey
   const text = isUtf8(key) ? key.toString() : undefined
   return text === undefined || NOT_IN_A_NAME.test(text) ? undefined : text
 }
 
-/** @throws EtcdError */
+/** @throws EtcdError if the key is not a valid name */
 export function nameOf(key: Buffer): string {
   const text = textOf(key)
   if (text !== undefined) return text
@@ -33,18 +32,21 @@ export function bytesOf({ name, key }: KeyId): Buffer {
   return Buffer.from(key === '' ? name : `${name}/${key}`)
 }
 
-/** The key that the Lock and Election services make. */
+/** Returns the key that the Lock and Election services create. */
 export function queueKeyOf(name: string, lease: LeaseId): KeyId {
   return { name, key: BigInt(lease).toString(16) }
 }
 
-/** The last part of the text as a key of the name before it. Undefined if there is no such name. */
+/** Splits the text at its last slash into a name and a key. Returns undefined if no name precedes a slash. */
 export function splitKey(text: string): KeyId | undefined {
   const slash = text.lastIndexOf('/')
   return slash > 0 ? { name: text.slice(0, slash), key: text.slice(slash + 1) } : undefined
 }
 
-/** The name of a range, which is the prefix `name/`, the same without that key itself, or `name`. @throws EtcdError */
+/**
+ * Returns the lock name that a range covers. The range must be the prefix `name/` (with or without that key
+ * itself) or `name`. @throws EtcdError
+ */
 export function prefixOf(key: Buffer, rangeEnd: Buffer): Pick<Required<QueueQuery>, 'name' | 'prefixEnd'> {
   const prefix = key.at(-1) === 0 ? key.subarray(0, -1) : key
   const last = prefix.length - 1
@@ -58,8 +60,8 @@ export function prefixOf(key: Buffer, rangeEnd: Buffer): Pick<Required<QueueQuer
 }
 
 /**
- * The **readings** of a key are the claims that it can stand for. `orders/42` has two: the queue key of the lease 42, which
- * comes first, and a raw key. The key is absent only if both are.
+ * The **readings** of a key are the claims that it can stand for. `orders/42` has two, in this order: the
+ * queue key of lease 42, and a raw key. The key is absent only if both are.
  */
 export function readingsOf(text: string): KeyId[] {
   const split = splitKey(text)
@@ -68,7 +70,10 @@ export function readingsOf(text: string): KeyId[] {
   return split !== undefined && LIKE_A_LEASE.test(split.key) ? [split, raw] : [raw]
 }
 
-/** Programs print an id in hex or decimal, signed or unsigned, in either case, and with or without leading zeros. */
+/**
+ * True if the key spells the lease id: in hex or decimal, signed or unsigned, in either case, with or without
+ * leading zeros.
+ */
 export function endsWithLease({ key }: KeyId, lease: LeaseId): boolean {
   const digits = key.toLowerCase().replace(/^(-?)0+/, '$1')
   const ids = [BigInt(lease), BigInt.asUintN(64, BigInt(lease))]

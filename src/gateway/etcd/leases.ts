@@ -1,4 +1,4 @@
-/** The Lease service. etcd counts TTLs in seconds. */
+/** etcd's Lease service, which counts TTLs in seconds. */
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
 import { ETCD_ERRORS, isRefusedAs } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
@@ -13,7 +13,7 @@ import type {
 } from './wire/etcd.js'
 
 const SECOND_MS = 1_000
-/** As in etcd: its Go client renews no more often than twice a second. */
+/** The same minimum as etcd's, whose Go client renews at most twice a second. */
 const TTL_MIN = 2
 
 export async function grantLease(core: KeyCore, request: EtcdGrantRequest): Promise<EtcdLeaseResponse> {
@@ -35,7 +35,10 @@ export async function revokeLease(core: KeyCore, { id }: EtcdLeaseRequest): Prom
   return { header: headerAt(revision) }
 }
 
-/** A TTL of 0 says that the lease was not renewed. An error would end the stream, which has the client's other leases too. */
+/**
+ * Replies with a TTL of 0 if the lease was not renewed. An error would end the stream, which also renews the
+ * client's other leases.
+ */
 export async function renewLease(core: KeyCore, { id }: EtcdLeaseRequest): Promise<EtcdLeaseResponse> {
   try {
     const { revision, ttlMs } = await core.call('renewLease', { lease: id })

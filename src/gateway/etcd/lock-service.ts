@@ -1,4 +1,7 @@
-/** The Lock service, and the waiting that it shares with Election. The revision in the header of a grant is its token. */
+/**
+ * etcd's Lock service, and the waiting that it shares with Election. The revision in a grant's header is the
+ * fencing token.
+ */
 import { ABSENT, type KeyId, type KeyWrite, type LeaseId } from '../../protocol/key-calls.js'
 import { CALLER_LEFT, STATUS } from '../../protocol/refusal.js'
 import { asEtcdError, ETCD_ERRORS, WAITER_GONE } from './etcd-error.js'
@@ -14,9 +17,9 @@ import type {
   EtcdUnlockRequest,
 } from './wire/etcd.js'
 
-/** The TTL of the lease that etcd makes for a request without one. */
+/** The TTL of the lease that etcd creates for a request without a lease. */
 const DEFAULT_TTL = '60'
-/** A call is given up if others with the same lease and name put the key this often meanwhile. */
+/** A call gives up after this many conflicts with other calls for the same lease and name. */
 const PUTS_MAX = 16
 
 export interface GrantedKey {
@@ -42,11 +45,11 @@ export async function unlock(core: KeyCore, { key }: EtcdUnlockRequest): Promise
 }
 
 /**
- * Resolves when the queue key of the lease is granted. An undefined value keeps that of a key that exists.
+ * Resolves when the lease's queue key is granted. If `value` is undefined, an existing key keeps its value.
  *
- * A call that fails removes its key. But clients repeat a call, at another node too, and the first one may learn of
- * its cancellation after the second has succeeded. So a call succeeds only after a put of its own, and removes the key only
- * if nobody has put it since.
+ * A failed call removes its key. But clients retry, also at other nodes, and the first call may learn of its
+ * cancellation after the retry has succeeded. So a call succeeds only after its own put, and removes the key
+ * only if nobody has put it since.
  */
 export async function contend(
   core: KeyCore,
@@ -61,7 +64,7 @@ export async function contend(
       : request.lease
   const id = queueKeyOf(name, lease)
   let key = { modRevision: ABSENT, createRevision: 0 }
-  /** The put that this call may take back. */
+  /** The revision of the put that this call undoes if it fails. */
   let own: number | undefined
   try {
     for (let puts = 0; puts < PUTS_MAX; puts++) {
@@ -96,7 +99,7 @@ export async function contend(
   }
 }
 
-/** Resolves with false if it has failed for a reason that may pass. */
+/** Removes the key. Resolves with false after a transient failure. */
 async function withdraw(core: KeyCore, id: KeyId, seen: number): Promise<boolean> {
   try {
     await swapKey(core, id, seen, { kind: 'remove' })

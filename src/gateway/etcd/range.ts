@@ -10,10 +10,10 @@ import {
   EtcdSortTarget,
 } from './wire/etcd.js'
 
-/** Leaves room for the key of the client that asks: see `prefixQuery`. */
+/** One below the core's limit, because `prefixQuery` also reads the caller's own key. */
 const LISTED_MAX = KEY_LIMITS.listedMax - 1
 
-/** @throws EtcdError */
+/** @throws EtcdError if the range uses an unsupported option */
 export function checkRange(range: EtcdRangeRequest): void {
   if (range.revision > 0) throw notServed('a read at a given revision')
   if (range.minModRevision !== 0 || range.maxModRevision !== 0 || range.minCreateRevision !== 0)
@@ -22,10 +22,11 @@ export function checkRange(range: EtcdRangeRequest): void {
 }
 
 /**
- * A prefix has the contenders for one name. A listing in any other order than that of the recipes is refused.
+ * Converts a prefix range to a query of one name's queue. The range must be sorted by create revision, as
+ * etcd's lock recipes do.
  *
- * A waiter asks for the newest key before its own, and holds the lock if there is none. Most clients don't check that their
- * own key still exists then, so the query includes it.
+ * A waiter asks for the newest key before its own, and holds the lock if there is none. Most clients don't
+ * check that their own key still exists, so the query includes it.
  * @throws EtcdError
  */
 export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
@@ -38,9 +39,10 @@ export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
 }
 
 /**
- * `queue` is the result of `query`. Other keys below the prefix can't be shown, so the range is refused unless a contender for the
- * name asks, whose turn does not depend on them. A waiter is known by its create revision.
- * @param isOfContender the Txn of the range puts a queue key of the name
+ * Builds a prefix range's response from `queue`. Keys of other locks under the prefix can't be shown, so the
+ * range is then refused, unless the caller is a contender for this name, whose turn does not depend on them.
+ * A waiter is recognized by its create revision.
+ * @param isOfContender true if the range's Txn puts a queue key of the name
  * @throws EtcdError
  */
 export function prefixRange(
@@ -62,7 +64,6 @@ export function prefixRange(
   return rangeResponse(range, found.slice(0, limit), revision, queue.count + (gate ? 1 : 0), more)
 }
 
-/** `found` is undefined if the key is absent. */
 export function keyRange(
   range: EtcdRangeRequest,
   found: EtcdKeyValue | undefined,
@@ -72,7 +73,7 @@ export function keyRange(
   return rangeResponse(range, isShown ? [found] : [], revision, found ? 1 : 0, false)
 }
 
-/** Whether the range asks for nothing but the holder, which a put into the queue finds out too. */
+/** True if the range asks only for the holder, which a put into the queue also reveals. */
 export function asksForHolder(range: EtcdRangeRequest): boolean {
   const { sortOrder, maxCreateRevision, countOnly } = range
   return limitOf(range) === 1 && sortOrder !== EtcdSortOrder.DESCEND && maxCreateRevision === 0 && !countOnly

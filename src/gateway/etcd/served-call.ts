@@ -12,12 +12,15 @@ import type { ResponseStream } from './watch-stream.js'
 export type EtcdGrpcCall = EventEmitter &
   Pick<ServerUnaryCall<unknown, Buffer>, 'getPeer' | 'getDeadline' | 'metadata' | 'cancelled'>
 
-/** For each call to the core that a stream makes. After that, the client looks for another node while its lease lasts. */
+/**
+ * The timeout of each call that a stream makes to the core. It is short, so that the client can try another
+ * node before its lease expires.
+ */
 const STREAM_TIMEOUT_MS = 2_500
-/** What a request of a stream costs while it is in progress. */
+/** The memory charged for each streamed request in progress. */
 const REQUEST_BYTES = 1024
 
-/** The connection counts the encoded length of every request: see `IncompleteMessages`. */
+/** A decoded request with its encoded length, which `IncompleteMessages` needs. */
 export interface SizedRequest<Request> {
   readonly length: number
   readonly decoded: Request | EtcdError
@@ -28,18 +31,18 @@ interface StreamedRequests<Request> {
   readonly concurrency: number
   readonly areRenewals: boolean
   readonly handle: (request: Request) => Promise<void>
-  /** It is called after the last request has been handled. The call ends when it resolves. */
+  /** Called after the last request has been handled. The call ends when it resolves. */
   readonly untilDone?: () => Promise<void>
 }
 
-/** One call of gRPC, from its beginning until gRPC emits 'cancelled', which it does for whatever reason a call is over. */
+/** One etcd call. It lasts until gRPC emits 'cancelled', which happens at the end of every call. */
 export class ServedCall {
   readonly core: ConnectedCore
   readonly #connection: GrpcConnection
   readonly #call: EtcdGrpcCall
   readonly #logger: LineLogger
   #abort: AbortController | undefined
-  /** The server has ended it. */
+  /** True once the server has ended the call. */
   #hasEnded = false
   #isOver = false
   #heldBytes = 0
@@ -62,36 +65,33 @@ export class ServedCall {
     call.once('cancelled', () => this.#onOver())
   }
 
-  /** Aborted when the call is over. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController()
     if (this.#isOver) this.#abort.abort(CALLER_LEFT)
     return this.#abort.signal
   }
 
-  /** Counts the bytes for the connection, until they are subtracted or the call is over. */
+  /** Charges bytes to the connection, until they are subtracted or the call is over. */
   hold(bytes: number): void {
     if (this.#isOver) return
     this.#heldBytes += bytes
     this.#connection.accepted.heldBytes += bytes
   }
 
-  /** To be called when the server ends the call. */
   onEnd(): void {
     this.#hasEnded = true
   }
 
-  /** Ends the call with what this returns. */
+  /** Marks the call as ended, and returns the status that the caller must send. */
   statusOf(cause: unknown): Partial<StatusObject> {
     this.onEnd()
     if (cause instanceof RefusalError && (cause.code === 'BUSY' || cause.code === 'LIMIT'))
       logLimit(this.#logger, this.core.label, cause.message)
     const { status, message } = asEtcdError(cause) ?? asEtcdError(internalRefusal(this.#logger, cause))!
-    // gRPC fails to encode half of a character, and the process would end.
+    // Replace lone surrogates: gRPC fails to encode them, which would crash the process.
     return { code: status, details: message.replace(/\p{Cs}/gu, '\ufffd') }
   }
 
-  /** For a call with a stream of responses. */
   responses<Response>(encode: (response: Response) => Buffer): ResponseStream<Response> {
     const call = this.#call as ServerWritableStream<unknown, Buffer>
     const unwritten = new Set<() => void>()
@@ -117,7 +117,7 @@ export class ServedCall {
     return { send, fail }
   }
 
-  /** For a call with a stream of requests. The client is not read while its connection is paused. */
+  /** Handles a stream of requests. Reading stops while the connection is paused. */
   read<Request>(
     { concurrency, areRenewals, handle, untilDone }: StreamedRequests<Request>,
     { fail }: Pick<ResponseStream<never>, 'fail'>,

@@ -8,13 +8,12 @@ export interface AdmittedStream {
 }
 
 const streamCounts = new WeakMap<ClientConnection, number>()
-/** The functions that end the spare streams, beginning with the stream that has been idle longest. */
+/** The eviction functions of the spare streams, least recently used first. */
 const spareStreams = new WeakMap<CallRelay, Set<() => void>>()
 
 /**
- * A stream takes memory while it is idle too, so it counts as an ordinary call, and never uses the room that is kept for
- * renewals. If the gateway is full, a stream of renewals becomes a spare stream, which a newer one may `evict`.
- * Returns undefined if the stream is refused.
+ * Admits a stream, or returns undefined. Even an idle stream uses memory, so it counts as new work. If the
+ * gateway is full, a renewal stream is still admitted as a spare stream, which a newer one may `evict`.
  */
 export function admitStream(
   connection: ClientConnection,

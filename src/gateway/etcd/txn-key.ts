@@ -6,22 +6,24 @@ import type { EtcdKeyValue } from './wire/etcd.js'
 export interface KeyReading {
   readonly key: TxnKey
   readonly id: KeyId
-  /** Undefined if it has not been read, and is assumed to be absent. */
+  /** Undefined if the key has not been read, and is assumed to be absent. */
   state: KeyState | undefined
 }
 
-/** A key that a Txn names, once or several times. A swap compares all of its readings, and writes at most one. */
+/**
+ * A key that a Txn names, once or several times. A swap compares all of its readings, and writes at most one.
+ */
 export class TxnKey {
-  /** It is empty if no claim can have this key. */
+  /** The claims that the key can stand for. Empty if it is not a valid name. */
   readings: readonly KeyReading[]
   /** The reading that exists, or else the one that the Txn would create. */
   id: KeyId | undefined
-  /** As it was read or is assumed; undefined if it is absent. */
+  /** The key as it was read or is assumed to be. Undefined if it is absent. */
   found: EtcdKeyValue | undefined
   isCompared = false
-  /** It has been read, or the Txn expects it to be absent. */
+  /** True if the key has been read, or the Txn expects it to be absent. */
   hasGuess = false
-  /** The lease with which the Txn puts it, and the reading that this lease selects. */
+  /** The lease with which the Txn puts the key. `putId` is the reading that this lease selects. */
   lease: string = NO_LEASE
   putId: KeyId | undefined
 
@@ -34,12 +36,12 @@ export class TxnKey {
     this.id = this.readings[0]?.id
   }
 
-  /** Both readings exist, as different locks. */
+  /** True if both readings exist, as different locks. */
   get existsTwice(): boolean {
     return this.readings.filter((reading) => seenOf(reading) > TAKEN).length > 1
   }
 
-  /** The Txn would put a queue key, and the name with the text of that key is in use. */
+  /** True if the Txn would put a queue key, but the key's other reading is in use. */
   get isShadowed(): boolean {
     return !!this.putId?.key && this.id !== this.putId
   }
@@ -49,7 +51,7 @@ export class TxnKey {
     this.putId = (this.readings.find(({ id }) => endsWithLease(id, lease)) ?? this.readings.at(-1)!).id
   }
 
-  /** To be called when the states of its readings have changed. */
+  /** Must be called when the states of the readings have changed. */
   onRead(): void {
     const present =
       this.readings.find((reading) => seenOf(reading) > TAKEN) ??

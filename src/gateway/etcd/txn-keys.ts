@@ -13,7 +13,7 @@ import { type KeyReading, TxnKey } from './txn-key.js'
 import { oldestKeys } from './view.js'
 import type { EtcdOperation, EtcdPutRequest, EtcdRangeRequest, EtcdTxnRequest } from './wire/etcd.js'
 
-/** A release does not look at the key that it removes. */
+/** The assumed state of a key that is deleted without being read. */
 const SOME_KEY: Omit<KeyState, 'key'> = {
   modRevision: PRESENT,
   createRevision: PRESENT,
@@ -26,14 +26,16 @@ const SOME_KEY: Omit<KeyState, 'key'> = {
   isOwn: false,
 }
 
-/** Checks a Txn, and collects what it reads and writes in either branch. The constructor throws an `EtcdError`. */
+/**
+ * Checks a Txn, and collects what it reads and writes in either branch. The constructor throws an
+ * `EtcdError`.
+ */
 export class TxnKeys {
   readonly prefixes = new Map<EtcdRangeRequest, QueueQuery>()
   hasWrites = false
   readonly #byBytes = new Map<string, TxnKey>()
-  /** The readings of all claims. */
   readings: readonly KeyReading[]
-  /** Raw keys and queue keys. */
+  /** All keys except the gates. */
   readonly claims: readonly TxnKey[]
   readonly gates: readonly TxnKey[]
 
@@ -55,7 +57,7 @@ export class TxnKeys {
     if (this.readings.length > KEY_LIMITS.keysMax) throw ETCD_ERRORS.tooManyOperations
   }
 
-  /** The queries for the prefixes, and then for the gates. */
+  /** The queries for the prefixes, followed by those for the gates. */
   get queues(): QueueQuery[] {
     return [...this.prefixes.values(), ...this.gates.map(({ id }) => oldestKeys(id!.name, 0))]
   }
@@ -71,8 +73,8 @@ export class TxnKeys {
   }
 
   /**
-   * Guesses where a read would be needed: that a contender's new key is absent, or that a key which is simply deleted exists
-   * in its first reading. Returns false for any other Txn.
+   * Avoids a read for the usual Txns, by assuming that a contender's new key is absent, or that a deleted key
+   * exists in its first reading. Returns false for any other Txn.
    */
   assumeUsual({ compares, success }: EtcdTxnRequest): boolean {
     const { claims, readings } = this
@@ -86,12 +88,12 @@ export class TxnKeys {
     return isUsual
   }
 
-  /** A role need not cover both readings of a key, so a read must then omit those that the client may not see. */
+  /** True if a key has two readings. The client's role may cover only one, so a read must omit the other. */
   get mayHaveHiddenReadings(): boolean {
     return this.readings.length > this.claims.length
   }
 
-  /** Takes the states from a read of all readings, and drops those that it has omitted. */
+  /** Takes the states from a snapshot, and drops the readings that it omits. */
   assumeVisible({ keys, omitted }: KeysSnapshot): void {
     const { readings, claims } = this
     if (omitted === undefined) return this.assume(keys)
@@ -101,7 +103,7 @@ export class TxnKeys {
     )
     for (const key of claims) {
       const kept = key.readings.filter(({ id, state }) => state !== undefined || id === key.putId)
-      // Otherwise the core refuses the next call, and says why.
+      // If the client may see no reading, keep them all, so that the core refuses the next call and says why.
       if (kept.length > 0) key.readings = kept
     }
     this.readings = claims.flatMap((key) => key.readings)

@@ -1,9 +1,9 @@
 /**
- * The KV service. Range, Put and DeleteRange are Txns of one operation.
+ * etcd's KV service. Range, Put and DeleteRange are Txns of one operation.
  *
- * A Txn is evaluated against a guess. If it writes, one swap carries the writes together with all that the guess has
- * assumed. If the guess was wrong, it is evaluated again. The first guess for the usual acquire or release needs no read.
- * Anything else that a client gets comes from a confirmed state.
+ * A Txn is evaluated against a guess of its keys' states. If it writes, one swap checks the guess and commits
+ * the writes. If the guess was wrong, the Txn is evaluated again. The usual acquire or release therefore
+ * needs no read. Every other reply comes from a confirmed state.
  */
 import type {
   KeysSnapshot,
@@ -36,7 +36,7 @@ import type {
   EtcdTxnResponse,
 } from './wire/etcd.js'
 
-/** A Txn is given up if its keys change this often while it is evaluated. */
+/** A Txn gives up after this many conflicts. */
 const SWAPS_MAX = 16
 const REMOVE: KeyWrite = { kind: 'remove' }
 const IN_USE = lockkeeperError(
@@ -51,14 +51,16 @@ const OTHER_READING = notServed('moving a key to or from the lease with whose id
 const NOT_CHECKED = notServed('a put that creates a key without comparing it in a Txn')
 const NOT_ATOMIC = notServed('a Txn that writes, and also reads a prefix or its gate')
 
-/** What a branch does. */
+/** The branch that a Txn takes, and its writes. */
 interface TxnPlan {
   readonly succeeded: boolean
   readonly operations: readonly EtcdOperation[]
   readonly writes: ReadonlyMap<TxnKey, KeyWrite>
 }
 
-/** `meansQueueKeys` decides between the readings of a key if both exist. Without it, the Txn is refused then. */
+/**
+ * If both readings of a key exist, `meansQueueKeys` selects the queue key. Without it, the Txn is refused.
+ */
 export async function txn(
   core: KeyCore,
   request: EtcdTxnRequest,
@@ -95,7 +97,9 @@ class TxnEvaluation {
   readonly #core: KeyCore
   readonly #request: EtcdTxnRequest
   readonly #keys: TxnKeys
-  /** Defined if the keys have the states of this linearizable read, and nothing is missing in it. */
+  /**
+   * The complete, linearizable read that the keys' states come from. Undefined while they are only guessed.
+   */
   #confirmed: KeysSnapshot | undefined
 
   constructor(core: KeyCore, request: EtcdTxnRequest, keys: TxnKeys) {
@@ -104,7 +108,10 @@ class TxnEvaluation {
     this.#keys = keys
   }
 
-  /** Resolves with undefined unless the keys are as assumed, and the client may see all their readings. */
+  /**
+   * Tries the Txn without a read. Resolves with undefined if the guess was wrong, or the client may not see
+   * every reading.
+   */
   async attempt(): Promise<EtcdTxnResponse | undefined> {
     const plan = this.#plan()
     if (plan instanceof EtcdError || plan.writes.size === 0) return undefined
@@ -112,7 +119,7 @@ class TxnEvaluation {
     return reply.outcome === 'applied' ? this.#respondToSwap(plan, reply) : undefined
   }
 
-  /** `isCounted`: an attempt has counted toward the user's rate. */
+  /** `isCounted` is true if an earlier `attempt()` has been charged to the user's rate limit. */
   async run(meansQueueKeys: boolean, isCounted: boolean): Promise<EtcdTxnResponse> {
     const { hasWrites, claims, mayHaveHiddenReadings } = this.#keys
     if (!hasWrites) await this.#read(true, mayHaveHiddenReadings)
@@ -133,7 +140,10 @@ class TxnEvaluation {
     throw ETCD_ERRORS.tooManyRequests
   }
 
-  /** It reads no queue, because a contender that only writes needs no permission for that. */
+  /**
+   * Finds out which readings the client may see. It reads no queue, because a contender may lack the
+   * permission.
+   */
   async #guessVisible(): Promise<void> {
     const keys = this.#keys.readings.map(({ id }) => id)
     const query = { keys, queues: [], omitsRefused: true, isConfirmed: false }
@@ -151,7 +161,10 @@ class TxnEvaluation {
     this.#confirmed = isConfirmed && isComplete ? snapshot : undefined
   }
 
-  /** A recipe that finds its key takes it for its place in the queue, so it must not be shown another lock instead. */
+  /**
+   * True if a key could stand for another lock, which the client would mistake for its own place in the
+   * queue.
+   */
   #isAmbiguous(): boolean {
     const { claims, prefixes } = this.#keys
     return claims.some(
@@ -196,7 +209,7 @@ class TxnEvaluation {
     return this.#respond(plan, reply.revision, written)
   }
 
-  /** Performs the operations on the keys, in order. `written` is empty if there was no swap. */
+  /** Builds the response to the plan's operations, in order. `written` is empty if there was no swap. */
   #respond(plan: TxnPlan, revision: number, written: ReadonlyMap<TxnKey, WrittenKey>): EtcdTxnResponse {
     const header = headerAt(revision)
     const resultOf = ({ request }: EtcdOperation): EtcdOperationResult['response'] => {
@@ -231,7 +244,8 @@ class TxnEvaluation {
       )
       return prefixRange(request, query, queue, revision, isOfContender)
     }
-    // A later read could show the key as granted, and the client would take this revision for its token.
+    // Derive the holder from the swap. A later read could show the key as granted, and the client would take
+    // the wrong revision for its token.
     const [key, { token }] = [...written].find(
       ([{ id }, { revision }]) => id!.name === query.name && revision > 0,
     )!
@@ -240,7 +254,7 @@ class TxnEvaluation {
   }
 }
 
-/** The queue key of this name among the puts so far. */
+/** Returns the queue key of this name that `writes` puts, if any. */
 function contenderOf({ name }: QueueQuery, writes: ReadonlyMap<TxnKey, KeyWrite>): TxnKey | undefined {
   return [...writes].find(([{ id }, { kind }]) => kind === 'put' && id!.name === name && id!.key !== '')?.[0]
 }

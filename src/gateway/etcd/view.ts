@@ -1,24 +1,27 @@
 /**
- * Claims as the keys of etcd.
+ * Presents claims as etcd keys.
  *
- * A client of etcd decides by itself that it holds a lock: when it sees no older key under the prefix. The state machine
- * may decide otherwise, for a priority, a steal, a successor, a cooldown or a suspension. So claims without a queue key
- * are not shown. One made-up key stands for all of that, **the gate**: it is older than any other, and exists while the
- * name is in use and its oldest queue key is not granted. So a queue key is the oldest only if it is granted.
+ * An etcd client concludes that it holds a lock when it sees no older key under the prefix. The state machine
+ * may decide otherwise, because of a priority, a steal, a successor, a cooldown or a suspension. So claims
+ * without a queue key are hidden, and one made-up key, **the gate**, stands for all these cases. It is older
+ * than any other key, and exists while the name is in use but its oldest queue key is not granted. A queue
+ * key is thus the oldest only if it is granted.
  */
 import { ABSENT, type KeyState, type QueueQuery, type QueueState, TAKEN } from '../../protocol/key-calls.js'
 import { bytesOf, GATE, NO_LEASE } from './key-names.js'
 import type { EtcdHeader, EtcdKeyValue } from './wire/etcd.js'
 
 export const EMPTY = Buffer.alloc(0)
-/** In place of a value that does not exist, or that the client may not see. An empty one could be the client's own. */
+/**
+ * Replaces a value that is missing or hidden from the client. An empty value could be mistaken for the
+ * client's own.
+ */
 const HIDDEN_VALUE = Buffer.from('(in use by another client of Lockkeeper)')
 
 export function headerAt(revision: number): EtcdHeader {
   return { clusterId: '0', memberId: '0', revision, raftTerm: 0 }
 }
 
-/** Undefined if the key is absent. */
 export function keyValueOf(name: string, state: KeyState): EtcdKeyValue | undefined {
   const { key, createRevision, modRevision, version, value = HIDDEN_VALUE, lease } = state
   if (modRevision === ABSENT) return undefined
@@ -33,7 +36,10 @@ export function keyValueOf(name: string, state: KeyState): EtcdKeyValue | undefi
   }
 }
 
-/** Its value is the data of the holder, so that observers see a native leader. */
+/**
+ * Returns the name's gate, if it has one. Its value is the holder's data, so that observers see a native
+ * leader.
+ */
 export function gateOf(
   name: string,
   { hasGate, holderData }: Pick<QueueState, 'hasGate' | 'holderData'>,
@@ -41,7 +47,7 @@ export function gateOf(
   return hasGate ? madeUp(bytesOf({ name, key: GATE }), holderData) : undefined
 }
 
-/** Whether it is a gate, or a name that is in use in another way. Its revisions don't show when it changes. */
+/** True for a gate, or for a name that is in use in another way. Such a key's revisions don't change. */
 export function isMadeUp({ createRevision }: EtcdKeyValue): boolean {
   return createRevision === TAKEN
 }
@@ -50,12 +56,11 @@ export function oldestKeys(name: string, limit: number): QueueQuery {
   return { name, order: 'oldestFirst', createRevisionMax: 0, limit }
 }
 
-/** The oldest key of a prefix, from the result of `oldestKeys`. */
+/** Returns a prefix's oldest key, given the result of `oldestKeys`. */
 export function holderOf(name: string, queue: QueueState): EtcdKeyValue | undefined {
   return gateOf(name, queue) ?? (queue.keys[0] && keyValueOf(name, queue.keys[0]))
 }
 
-/** Whether both are one key after the same put. */
 export function isSameKeyValue(a: EtcdKeyValue, b: EtcdKeyValue): boolean {
   return a.modRevision === b.modRevision && a.key.equals(b.key) && a.value.equals(b.value)
 }

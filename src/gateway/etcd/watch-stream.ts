@@ -13,26 +13,23 @@ import {
   type EtcdWatchResponse,
 } from './wire/etcd.js'
 
-/** In a response that is about no watch, or about all. */
+/** The watch id of a response that concerns no watch, or all watches. */
 const NO_WATCH = '-1'
 const ANY_ID = '0'
 
-/** Where the responses of a streaming call go. */
 export interface ResponseStream<Response> {
   /** Resolves when the response is written, or the call is over. */
   send(response: Response): Promise<void>
-  /** Ends the call. */
   fail(error: unknown): void
 }
 
 interface OpenWatch {
   readonly id: string
   readonly stop: AbortController
-  /** The client has been sent all events up to this revision. Undefined until it knows of the watch. */
+  /** The client has been sent all events up to this revision. Undefined until the creation is confirmed. */
   revision: number | undefined
 }
 
-/** One stream of the Watch service, with its watches. */
 export class WatchStream {
   readonly #core: KeyCore
   readonly #responses: ResponseStream<EtcdWatchResponse>
@@ -45,7 +42,7 @@ export class WatchStream {
     this.#responses = responses
   }
 
-  /** Call it again only after it has resolved: clients match the responses to creations by their order. */
+  /** Must not be called concurrently, because clients match responses to create requests by their order. */
   async handle({ request }: EtcdWatchRequest): Promise<void> {
     if (request?.$case === 'create') await this.#create(request.value)
     else if (request?.$case === 'cancel') await this.#cancel(request.value.watchId, '')
@@ -55,7 +52,7 @@ export class WatchStream {
     }
   }
 
-  /** Resolves when the stream has no watch. To be called once, after its last request has been handled. */
+  /** Resolves when the stream has no watch. Call it once, after the last request has been handled. */
   async untilEmpty(): Promise<void> {
     if (this.#watches.size === 0) return
     await new Promise<void>((resolve) => {
@@ -111,12 +108,13 @@ export class WatchStream {
     }
   }
 
-  /** What may pass ends the whole stream: only then do clients watch again, at any node. */
+  /** A transient error ends the whole stream, because only then do clients watch again. */
   async #onFailed(watch: OpenWatch, cause: unknown): Promise<void> {
     if (watch.stop.signal.aborted) return
     const error = asEtcdError(cause)
     if (error === undefined || cause === ETCD_ERRORS.noLeader) return this.#responses.fail(cause)
-    // After "no leader", the Go client gives up. Only a client that has asked for a leader wants that.
+    // Report a timeout, because the Go client gives up after "no leader". Only a client that requires a
+    // leader wants that.
     if (error.status === STATUS.UNAVAILABLE || error === ETCD_ERRORS.tooManyRequests)
       return this.#responses.fail(ETCD_ERRORS.timedOut)
     if (watch.revision !== undefined) return await this.#cancel(watch.id, error.message)

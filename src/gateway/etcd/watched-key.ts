@@ -1,7 +1,7 @@
 /**
- * No history is kept, so events are the differences between the states that a node reports. Changes may be merged, and an
- * event may be repeated, but a client that waits for one is always woken. That is enough for locks: their clients read
- * again after each event.
+ * No history is kept, so watch events are the differences between the states that a node reports. Changes may
+ * be merged and events repeated, but a waiting client is always woken. That is enough for locks, whose
+ * clients read again after each event.
  */
 import type { KeysQuery, KeysSnapshot } from '../../protocol/key-calls.js'
 import { OTHER_KEYS } from './etcd-error.js'
@@ -9,20 +9,20 @@ import { bytesOf, GATE, NO_LEASE, nameOf, prefixOf, readingsOf } from './key-nam
 import { EMPTY, gateOf, holderOf, isMadeUp, isSameKeyValue, keyValueOf, oldestKeys } from './view.js'
 import { type EtcdEvent, EtcdEventType, type EtcdKeyValue, type EtcdWatchCreation } from './wire/etcd.js'
 
-/** One key, or the holder of a prefix. */
+/** The target of a watch: one key, or the holder of a prefix. */
 export interface WatchedKey {
   readonly query: KeysQuery
-  /** Named in a DELETE if it is unknown what the client has seen. */
+  /** The key that a DELETE event names if we don't know which one the client has seen. */
   readonly key: Buffer
-  /** Undefined if it is absent. */
+  /** Returns the key to show, or undefined if it is absent. */
   shown(snapshot: KeysSnapshot): EtcdKeyValue | undefined
-  /** The revision from which on what is shown has been there. */
+  /** Returns the revision since which the shown key has been there. */
   since(snapshot: KeysSnapshot): number
 }
 
 /**
- * A prefix shows only its holder, because observers take the key of any PUT for the leader. So the PUT of a waiter comes
- * when it is granted.
+ * A prefix shows only its holder, because observers take any PUT for a new leader. So a waiter's PUT event
+ * comes when it is granted.
  */
 export function watchedHolder(name: string): WatchedKey {
   return {
@@ -33,7 +33,7 @@ export function watchedHolder(name: string): WatchedKey {
   }
 }
 
-/** As a range is, the watch is refused if it finds keys that it can't show. */
+/** Like a range, the watch is refused if it finds keys that it can't show. */
 function watchedPrefix(key: Buffer, rangeEnd: Buffer): WatchedKey {
   const prefix = prefixOf(key, rangeEnd)
   const holder = watchedHolder(prefix.name)
@@ -64,7 +64,7 @@ export function watchedKeyOf({ key, rangeEnd }: EtcdWatchCreation): WatchedKey {
   }
 }
 
-/** What may have happened from `startRevision` on, inclusive, given the present state. */
+/** Infers from the present state the events that may have happened at or after `startRevision`. */
 export function eventsSince(watched: WatchedKey, snapshot: KeysSnapshot, startRevision: number): EtcdEvent[] {
   const { revision } = snapshot
   const shown = watched.shown(snapshot)
@@ -89,7 +89,9 @@ export function eventsBetween(
   return isSameKeyValue(before, after) ? [] : [putEvent(after, revision, before)]
 }
 
-/** A client resumes after the mod revision of its last event, so a made-up key needs a true one. */
+/**
+ * A made-up key gets the real revision, because a client resumes after the mod revision of its last event.
+ */
 function putEvent(kv: EtcdKeyValue, revision: number, prevKv: EtcdKeyValue | undefined): EtcdEvent {
   return { type: EtcdEventType.PUT, kv: isMadeUp(kv) ? { ...kv, modRevision: revision } : kv, prevKv }
 }

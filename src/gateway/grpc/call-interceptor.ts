@@ -10,13 +10,16 @@ import type { CallRelay } from '../admission/relay.js'
 import type { GrpcConnection } from './grpc-connection.js'
 import { purposeOfPath } from './path-purpose.js'
 
-/** Each stream of a paused connection may still send a few frames of the size of a renewal: another one may be the cause. */
+/**
+ * While a connection is paused, each stream may still send a few renewal-sized frames, because another stream
+ * may be the cause.
+ */
 const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
 
 type GrpcMethod = Parameters<ServerInterceptor>[0]
 type GrpcListener = Parameters<ServerInterceptingCallInterface['start']>[0]
 
-/** `connections`: by address and port, as gRPC names the peer of a call. */
+/** `connections` is keyed by address and port, as `getPeer()` returns them. */
 export function callInterceptor(
   connections: ReadonlyMap<string, GrpcConnection>,
   relay: CallRelay,
@@ -25,11 +28,11 @@ export function callInterceptor(
 }
 
 /**
- * Does for a connection what the handlers of its calls can't. It counts incomplete messages and all cancellations, also of
- * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
- * further requests, which may have 64 MiB.
+ * Does the accounting that call handlers can't: it counts incomplete messages, and calls that are cancelled
+ * before their request arrives. It also applies backpressure to `Attach`, because a merely paused stream
+ * reads 16 more requests, up to 64 MiB.
  *
- * gRPC passes on a request or the end of the requests only when its handler asks for one, so a delay keeps their order.
+ * Delaying a request keeps the order, because gRPC delivers the next only when the handler asks.
  */
 class AccountedCall extends ServerInterceptingCall implements GrpcListener {
   readonly #method: GrpcMethod
@@ -37,7 +40,10 @@ class AccountedCall extends ServerInterceptingCall implements GrpcListener {
   readonly #relay: CallRelay
   readonly #peer: string
   readonly #connection: GrpcConnection | undefined
-  /** It is dropped at the end. An ended stream of HTTP/2 often lasts until a full collection, with all that it refers to. */
+  /**
+   * Cleared when the call ends, because an ended HTTP/2 stream often keeps its references alive until a full
+   * GC.
+   */
   #handler: GrpcListener | undefined
   #expectsRequest = true
   #framesWhilePaused = 0
@@ -80,7 +86,7 @@ class AccountedCall extends ServerInterceptingCall implements GrpcListener {
     const { path } = this.#method
     this.#connection?.writeDeadlines.set(metadata, this.#relay.deadlines.next())
     this.#connection?.incomplete.onDelivered(lengthOf(metadata))
-    // Each method is a flow of its own, so that a renewal does not wait behind the releases of its client.
+    // Each method is a separate flow, so that a renewal does not wait behind its client's releases.
     const flow: PacedFlow = { id: this.#peer + path, protocol: 'grpc' }
     const pacer = this.#relay.pacers[purposeOfPath(path)]
     if (pacer.admits(flow)) this.#handler?.onReceiveMetadata(metadata)
@@ -89,7 +95,6 @@ class AccountedCall extends ServerInterceptingCall implements GrpcListener {
 
   onReceiveMessage(request: Buffer): void {
     const connection = this.#connection
-    // Only the small requests of health and reflection have no length.
     connection?.incomplete.onDelivered(request.length ?? 0)
     if (!this.#method.requestStream) this.#expectNoMore()
     this.#framesWhilePaused = connection?.isPaused ? this.#framesWhilePaused + 1 : 0
@@ -100,7 +105,10 @@ class AccountedCall extends ServerInterceptingCall implements GrpcListener {
     else this.#handler?.onReceiveMessage(request)
   }
 
-  /** A client on Node.js ends its requests before it cancels, and the node may then be first to end the call. */
+  /**
+   * A half-close counts as a cancellation, because a Node.js client sends it before it cancels, and the node
+   * may end the call in between.
+   */
   onReceiveHalfClose(): void {
     if (this.#expectsRequest) this.#endedBy ??= 'client'
     this.#handler?.onReceiveHalfClose()

@@ -17,14 +17,14 @@ import { grpcError } from './grpc-error.js'
 type ContractMethod = keyof typeof LockkeeperService
 type GrpcCall = EventEmitter &
   Pick<ServerUnaryCall<Buffer, Buffer>, 'getPeer' | 'getDeadline' | 'metadata' | 'cancelled'>
-/** Undefined if the connection of the call is closed. */
+/** Returns undefined if the call's connection is closed. */
 export type ConnectionOfCall = (call: Pick<GrpcCall, 'getPeer'>) => GrpcConnection | undefined
 
 const asItIs = (bytes: Buffer): Buffer => bytes
-/** Smaller responses are bounded by the number of calls. */
+/** Smaller responses are not counted, because the call limit bounds their total size. */
 const COUNTED_BYTES_MIN = 4 * 1024
 
-/** Serves `lockkeeper.v1.Lockkeeper`. Messages pass as they are: only the core decodes them. */
+/** Serves `lockkeeper.v1.Lockkeeper`. Messages pass through encoded: only the core decodes them. */
 export function addContract(server: Server, connectionOf: ConnectionOfCall): void {
   for (const [name, definition] of Object.entries(LockkeeperService)) {
     const method = name as ContractMethod
@@ -55,7 +55,7 @@ function serveUnary(
     },
     onEnd: (refusal) => {
       callback(refusal ? grpcError(refusal) : null, response)
-      // gRPC has copied it, and the client may not read for a long time.
+      // Free the response: gRPC has copied it, and the client may not read for a long time.
       response = undefined
     },
   })
@@ -92,7 +92,7 @@ function serveAttach(
     if (call.cancelled) return
     unwrittenBytes += bytes
     accepted.heldBytes += bytes
-    // One small response after the other must not cost a pause each.
+    // Pause above the threshold and resume at 0, so that small responses do not each cost a pause.
     if (isPaused === unwrittenBytes > (isPaused ? 0 : COUNTED_BYTES_MIN)) return
     isPaused = !isPaused
     if (isPaused) relayed.pause()
@@ -105,7 +105,7 @@ function serveAttach(
     },
     onEnd: (refusal) => end(call, refusal),
   })
-  // grpc-js keeps the pieces of a stream's last message until the next one begins.
+  // The size of the stream's last message, which grpc-js keeps until the next one begins.
   let keptBytes = 0
   call.on('data', (request: Buffer) => {
     if (!call.cancelled) accepted.heldBytes += request.length - keptBytes
@@ -121,7 +121,7 @@ function serveAttach(
   })
 }
 
-/** gRPC emits 'cancelled' when a call is over, for whatever reason. */
+/** Opens the call at the core, and cancels it on 'cancelled', which gRPC emits at the end of every call. */
 function relay(
   connection: GrpcConnection,
   method: ContractMethod,
@@ -142,7 +142,7 @@ function end(call: Writable, refusal?: RefusalError): void {
   else call.emit('error', grpcError(refusal))
 }
 
-/** Counts a response for its connection, until the returned function is first called. */
+/** Charges a response to its connection until the returned function is first called. */
 function held({ accepted }: GrpcConnection, response: Buffer): () => void {
   let bytes = response.length
   accepted.heldBytes += bytes

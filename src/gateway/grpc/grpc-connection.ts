@@ -8,8 +8,8 @@ import type { CallRelay } from '../admission/relay.js'
 import { IncompleteMessages } from './incomplete-messages.js'
 
 /**
- * HTTP/2 in Node.js closes a connection, with all its calls, after a burst of 1,000 cancelled calls or more than 33 a
- * second. Well before that, the client is asked to make its new calls on another connection.
+ * Node.js closes an HTTP/2 connection, with all its calls, after a burst of 1,000 cancelled calls or more
+ * than 33 a second. Well before that, the gateway sends GOAWAY.
  */
 const CANCELLATIONS = { burst: 400, perMs: 33 / 1_000 } as const
 
@@ -18,24 +18,26 @@ interface Pausable {
   resume(): void
 }
 
-/** A connection that speaks gRPC. */
 export class GrpcConnection {
   readonly accepted: AcceptedConnection
   readonly client: ClientConnection
   readonly incomplete: IncompleteMessages
-  /** By the headers of each call. They count from its arrival, because it may wait long for the pacer. */
+  /**
+   * Each call's write deadline, keyed by its metadata. It is set on arrival, because the call may wait long
+   * for the pacer.
+   */
   readonly writeDeadlines = new WeakMap<Metadata, number>()
   readonly #logger: LineLogger
   readonly #streams = new Set<Pausable>()
-  /** Undefined once the client was asked to leave. */
+  /** Undefined once GOAWAY has been sent. */
   #injector: ConnectionInjector | undefined
-  /** `client` stays open while this is above 0. The socket counts as one, and so does each piece of work that may outlast it. */
+  /** The reference count of `client`: one for the socket, and one for each `outlast` in progress. */
   #clientUsers = 1
   #isPaused = false
   #cancellations = 0
   #cancelledAtMs = 0
 
-  /** `injector` is for this connection alone, so that it can be drained alone. */
+  /** `injector` must serve only this connection, so that it can be drained separately. */
   constructor(
     relay: CallRelay,
     accepted: AcceptedConnection,
@@ -55,7 +57,8 @@ export class GrpcConnection {
       this.#releaseClient()
       this.#drain()
     })
-    // Clients of gRPC connect before they have a call to make.
+    // Mark the connection as used, so that it gets the idle timeout. gRPC clients connect before they have a
+    // call.
     accepted.retain()
     accepted.release()
     injector.injectConnection(accepted.socket)
@@ -80,14 +83,17 @@ export class GrpcConnection {
     if (--this.#clientUsers === 0) this.client.close()
   }
 
-  /** Pauses the requests of a stream whenever the connection is paused. Returns how to end that. */
+  /** Pauses the stream whenever the connection is paused, until the returned function is called. */
   pace(stream: Pausable): () => void {
     this.#streams.add(stream)
     if (this.#isPaused) stream.pause()
     return () => this.#streams.delete(stream)
   }
 
-  /** Calls `deliver` now, or when the connection is no longer paused. Until then, the request counts as buffered. */
+  /**
+   * Calls `deliver` now, or when the connection is no longer paused. Until then, the request counts as
+   * buffered.
+   */
   admit({ length }: Buffer, deliver: () => void): void {
     if (!this.#isPaused) return deliver()
     this.accepted.heldBytes += length
@@ -101,7 +107,7 @@ export class GrpcConnection {
     })
   }
 
-  /** The client has cancelled a call, or its deadline has passed. */
+  /** Called when the client cancels a call, or its deadline passes. */
   onCancelled(): void {
     if (this.#injector === undefined || this.accepted.socket.destroyed) return
     const nowMs = performance.now()

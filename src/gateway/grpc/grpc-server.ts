@@ -11,17 +11,16 @@ import { GrpcConnection } from './grpc-connection.js'
 import { MEASURE_MS } from './incomplete-messages.js'
 import { addStandardServices } from './standard-services.js'
 
-/** HTTP/2 streams of a connection beyond its calls: a call can be refused only once it has a stream. */
+/** The extra HTTP/2 streams per connection for refusals: a call can be refused only once it has a stream. */
 const REFUSALS_PER_CONNECTION = 32
 
-/** A stock gRPC server. It never listens: the port for clients passes it connections, after TLS. */
+/** A stock gRPC server. It never listens: the client port hands it connections after the TLS handshake. */
 export class GrpcServer {
-  /** For the health service. */
   readonly setServing: (isServing: boolean) => void
   readonly #relay: CallRelay
   readonly #logger: LineLogger
   readonly #server: Server
-  /** By address and port, as gRPC names the peer of a call. */
+  /** Keyed by address and port, as `getPeer()` returns them. */
   readonly #connections = new Map<string, GrpcConnection>()
   #measuring: NodeJS.Timeout | undefined
 
@@ -29,13 +28,14 @@ export class GrpcServer {
     const { grpcCallsMax, spareCalls } = NODE_LIMITS
     this.#relay = relay
     this.#logger = logger
-    // By default gRPC writes to stderr, and its errors can contain data from the other end.
+    // Use our logger: by default gRPC writes to stderr, and its errors can contain client data.
     setLogger({ error: (reason: unknown) => logger.warn({ kind: 'gRPC', reason }, 'gRPC reports an error') })
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
-    // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
+    // Rely on TCP keepalive instead of pings. A ping after GOAWAY fails, and gRPC then ends the calls in
+    // progress.
     this.#server = new Server({
       interceptors: [callInterceptor(this.#connections, relay)],
-      // Otherwise it counts every message, for statistics that are not used.
+      // Channelz would count every message for statistics that nobody reads.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,
       'grpc.max_receive_message_length': MESSAGE_BYTES_MAX.attach,

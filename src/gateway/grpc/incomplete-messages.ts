@@ -1,17 +1,16 @@
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 
-/** How often each connection is measured. */
 export const MEASURE_MS = 50
 /**
- * A connection also reads bytes that belong to no message, and the estimate subtracts them. Each message has headers. Pings and window updates
- * answer what the node writes, so their allowance follows the written bytes, and time alone does not lower the estimate.
+ * Allowances for the bytes that belong to no message: headers, pings and window updates. The last two answer
+ * the node's writes, so their allowance grows with the bytes written, not with time.
  */
 const OVERHEAD = { bytesPerMessage: 256, bytesPerWrittenByte: 2, bytesPerMeasurement: 4 * 1024 } as const
 
 /**
- * grpc-js buffers a message until it is complete, and neither limits nor reveals the sum of those buffers. This estimates
- * it as the bytes that a connection has read and not delivered, and counts it in the buffers of the connection.
+ * grpc-js buffers a message until it is complete, and neither limits nor reveals the total. This class
+ * estimates it as the bytes read but not delivered, and charges it to the connection.
  */
 export class IncompleteMessages {
   readonly #accepted: AcceptedConnection
@@ -24,7 +23,7 @@ export class IncompleteMessages {
     this.#accepted = accepted
   }
 
-  /** A call begins to expect messages, with 1, or expects no more, with -1. */
+  /** Pass 1 when a call starts expecting messages, and -1 when it stops. */
   expect(calls: 1 | -1): void {
     this.#expectingCalls += calls
   }

@@ -6,13 +6,13 @@ const KEEPING_PATHS: ReadonlySet<string> = new Set([
   ...Object.entries(LockkeeperService)
     .filter(([method]) => purposeOf(method as keyof typeof LockkeeperService) === 'keeps')
     .map(([, { path }]) => path),
-  // A new stream may resume a session.
+  // A new stream has priority, because it may resume a session.
   LockkeeperService.attach.path,
   '/etcdserverpb.Lease/LeaseKeepAlive',
   '/etcdserverpb.Lease/LeaseRevoke',
   '/v3electionpb.Election/Resign',
   '/v3lockpb.Lock/Unlock',
-  // A full node must not be taken for a dead one.
+  // Load shedding must not make a busy node look dead.
   '/grpc.health.v1.Health/Check',
 ])
 

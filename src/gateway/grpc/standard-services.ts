@@ -8,7 +8,9 @@ import type { ConnectionOfCall } from './contract-service.js'
 
 const SERVICES = ['', 'lockkeeper.v1.Lockkeeper']
 
-/** Serves health and reflection, which need no credential. Returns the function that sets the health. */
+/**
+ * Serves health and reflection, which need no credential. Returns the function that sets the health status.
+ */
 export function addStandardServices(
   server: Server,
   connectionOf: ConnectionOfCall,
@@ -28,7 +30,7 @@ export function addStandardServices(
   }
 }
 
-/** A connection is not idle while it has such a call. */
+/** Wraps a handler, so that its connection does not count as idle during the call. */
 function inUse(handle: UntypedHandleCall, connectionOf: ConnectionOfCall): UntypedHandleCall {
   return (call: ServerWritableStream<unknown, unknown>, callback?: unknown) => {
     const accepted = connectionOf(call)?.accepted
@@ -38,7 +40,7 @@ function inUse(handle: UntypedHandleCall, connectionOf: ConnectionOfCall): Untyp
   }
 }
 
-/** Serves the contract as it is written: proto-loader would describe some fields in another way. */
+/** Serves the compiled descriptors, because proto-loader would describe some fields differently. */
 function reflection(): ReflectionService {
   const reader = new BinaryReader(readFileSync(DESCRIPTORS))
   const files: Buffer[] = []

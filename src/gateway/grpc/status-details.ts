@@ -2,15 +2,18 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
 const REFUSAL_TYPE = 'type.googleapis.com/lockkeeper.v1.Refusal'
-/** Number and wire type of fields. Of google.rpc.Status: an integer, a text, and messages of the type google.protobuf.Any. */
+/** The protobuf tags of google.rpc.Status. */
 const CODE = (1 << 3) | 0
 const MESSAGE = (2 << 3) | 2
 const DETAILS = (3 << 3) | 2
-/** Of google.protobuf.Any: a text and bytes. */
+/** The protobuf tags of google.protobuf.Any. */
 const TYPE_URL = (1 << 3) | 2
 const VALUE = (2 << 3) | 2
 
-/** A google.rpc.Status with the refusal as its detail: gRPC libraries of all languages find it in `grpc-status-details-bin`. */
+/**
+ * Encodes a google.rpc.Status with the refusal as its detail, for the standard `grpc-status-details-bin`
+ * trailer.
+ */
 export function statusDetails(grpcCode: number, refusal: Refusal): Buffer {
   const writer = new BinaryWriter()
   writer.uint32(CODE).int32(grpcCode).uint32(MESSAGE).string(refusal.message)

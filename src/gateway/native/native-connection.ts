@@ -17,12 +17,12 @@ import { ClientConnection } from '../admission/client-connection.js'
 import type { CallRelay } from '../admission/relay.js'
 import type { CallListener, RelayedCall } from '../admission/relayed-call.js'
 
-/** The largest request, with the other fields of a `CallStart`. */
+/** Room for the largest request, plus the other fields of a `CallStart`. */
 const FRAME_BYTES_MAX = MESSAGE_BYTES_MAX.attach + 2 * AUTHORIZATION_LENGTH_MAX
-/** While this much is not written, the client is not read, and its streams get no further responses. */
+/** With this many unwritten bytes, the connection stops reading and pauses its streams. */
 const CONGESTED_BYTES = 256 * 1024
 const PING_BYTES_MAX = 8
-/** For the client to read why its connection is closed. */
+/** The time that a client gets to read why its connection is being closed. */
 const LINGER_MS = 1_000
 
 /** A connection that speaks the native protocol: see docs/internals/writing-a-client.md. */
@@ -31,10 +31,10 @@ export class NativeConnection {
   readonly #connection: ClientConnection
   readonly #reader: CallFrameReader
   readonly #writer: CallFrameWriter
-  /** By the numbers that the client has given them. */
+  /** The calls in progress, keyed by the client's call numbers. */
   readonly #calls = new Map<number, RelayedCall>()
   readonly #pausedStreams = new Set<RelayedCall>()
-  /** The part of the preface that has yet to come. */
+  /** The part of the preface that has not arrived yet. */
   #preface = PREFACE
   #isPaused = false
   #isCongested = false
@@ -85,7 +85,7 @@ export class NativeConnection {
     this.#accepted.heldBytes += this.#reader.bufferedBytes - bytesBefore
   }
 
-  /** Frames of other types are ignored, as are those of a call that has just ended. */
+  /** Unknown frame types are ignored, as are frames for a call that has just ended. */
   readonly #onFrame = (type: number, number: number, payload: Buffer): void => {
     if (this.#isEnded) return
     if (type === FRAME.message) this.#calls.get(number)?.send(payload)
@@ -165,7 +165,7 @@ export class NativeConnection {
     else socket.resume()
   }
 
-  /** The end of call 0 gives the reason. */
+  /** Closes the connection, and sends the reason as the end of call 0. */
   #fail(code: RefusalError['code'], message: string): void {
     this.#sendEnd(0, new RefusalError(code, message))
     this.#end()
@@ -176,7 +176,10 @@ export class NativeConnection {
     if (this.#isDraining && this.#calls.size === 0) this.#end()
   }
 
-  /** It goes on reading: unread data would make the close a reset, which loses the last frames. */
+  /**
+   * Keeps reading after the end, because unread data would turn the close into a reset and lose the last
+   * frames.
+   */
   #end(): void {
     this.#isEnded = true
     this.#connection.close()
@@ -185,7 +188,7 @@ export class NativeConnection {
   }
 }
 
-/** All that a node sends on a connection that it does not serve: the preface, and the end of call 0. */
+/** Returns the bytes that refuse a connection: the preface, and the end of call 0. */
 export function refusalOfConnection(refusal: RefusalError): Buffer {
   const pieces: Uint8Array[] = [Buffer.from(PREFACE)]
   const writer = new CallFrameWriter(systemClock, (bytes) => pieces.push(bytes))

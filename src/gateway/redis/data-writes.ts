@@ -1,4 +1,7 @@
-/** The commands of Redis and its usual modules that write data, and that no lock needs. They decide only what the node logs. */
+/**
+ * The commands of Redis and its usual modules that write data and that no lock needs. The list affects only
+ * logging.
+ */
 
 const BY_TYPE = {
   string:
@@ -18,14 +21,13 @@ const BY_TYPE = {
 
 export const DATA_WRITES: ReadonlySet<string> = new Set(Object.values(BY_TYPE).join(' ').split(' '))
 
-/** These have no condition. `SET` has none unless its options give one. */
+/** The commands that always set a key unconditionally. `SET` depends on its options. */
 const PLAIN_SETS: ReadonlySet<string> = new Set(['SETEX', 'PSETEX', 'MSET'])
 
 export function hasCondition(optionsOfSet: readonly string[]): boolean {
   return optionsOfSet.some((word) => /^(NX|XX|IFEQ|IFNE|IFDEQ|IFDNE)$/i.test(word))
 }
 
-/** Whether the command sets its keys whatever they hold. */
 export function isUnconditionalSet([command = '', , , ...options]: readonly string[]): boolean {
   const name = command.toUpperCase()
   return PLAIN_SETS.has(name) || (name === 'SET' && !hasCondition(options))

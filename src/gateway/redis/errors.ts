@@ -3,15 +3,18 @@ import type { CodeName, RefusalError } from '../../protocol/refusal.js'
 import { DATA_WRITES } from './data-writes.js'
 import { bytesOfText, ProbeError, quoted, RespError, UnsupportedError } from './resp/reply.js'
 
-/** These have the texts of Redis. */
+/** These errors have the same texts as in Redis. */
 export const SYNTAX_ERROR = new RespError('ERR syntax error')
 export const NOT_AN_INTEGER = new RespError('ERR value is not an integer or out of range')
 export const EXEC_ABORTED = new RespError('EXECABORT Transaction discarded because of previous errors.')
 
-/** This node can't serve for now. The connection ends after the reply, so that its client looks for another node. */
+/**
+ * This node can't serve right now. The connection ends after the reply, so that the client tries another
+ * node.
+ */
 export class NodeDownError extends RespError {}
 
-/** The node has refused a call for now, for example because the user has exceeded its rate. */
+/** A temporary refusal, for example because the user has exceeded its rate limit. */
 export class NodeBusyError extends RespError {}
 
 export function notForLocks(problem: string): UnsupportedError {
@@ -21,7 +24,10 @@ export function notForLocks(problem: string): UnsupportedError {
   )
 }
 
-/** Refuses a write of data. The node logs it, because it shows that a cache or a queue uses the wrong server. */
+/**
+ * Refuses a write of non-lock data. The node logs it, because it shows that a cache or a queue uses the wrong
+ * server.
+ */
 export class DataWriteError extends UnsupportedError {
   /** @param write describes the write for the log, without any text of the client */
   constructor(
@@ -52,7 +58,10 @@ export function unknownSubcommand(name: string): UnsupportedError {
   return notForLocks(`unknown subcommand ${quoted(name)}`)
 }
 
-/** Libraries try these commands, and do without them after `ERR unknown command`. None of them writes or takes a lock. */
+/**
+ * Libraries probe for these commands, and do without them after `ERR unknown command`. None of them takes a
+ * lock.
+ */
 export const PROBES: ReadonlySet<string> = new Set(['COMMAND', 'EVAL_RO', 'EVALSHA_RO', 'WAIT', 'WAITAOF'])
 
 export function asProbe({ text }: UnsupportedError): ProbeError {
@@ -66,8 +75,8 @@ export function wrongArguments(name: string): RespError {
 const NODE_DOWN: ReadonlySet<CodeName> = new Set(['NO_LEADER', 'NOT_LEADER', 'STOPPING'] as const)
 
 /**
- * Some clients repeat a command after `TRYAGAIN`. If it had taken a lock, they would find the key and conclude that they
- * don't hold it. So a write whose outcome is unknown has its own code.
+ * A write whose outcome is unknown gets `UNKNOWN` instead of `TRYAGAIN`. A client that retried it could find
+ * its own key, and conclude that somebody else holds the lock.
  */
 export function errorOfRefusal(refusal: RefusalError, wasWrite: boolean): RespError {
   const { code } = refusal

@@ -1,38 +1,44 @@
-/** Everything that a Redis client can make grow, and how far. docs/use/redis.md lists those that users can reach. */
+/**
+ * The limits on everything that a Redis client can make grow. docs/use/redis.md lists those that users can
+ * hit.
+ */
 export const REDIS_LIMITS = {
-  /** One command as it is sent, or all that are queued after MULTI. */
+  /** The size of one command, or of all commands queued after MULTI. */
   commandBytesMax: 64 * 1024,
   argumentsMax: 1_024,
   replyBytesMax: 64 * 1024,
-  /** Commands of one connection without a reply. Further ones stay in its socket. */
+  /** The unanswered commands per connection. Further commands stay in the socket. */
   pipelinedMax: 512,
   pipelinedBytesMax: 256 * 1024,
   /** How long one connection may compute before the others get a turn. */
   sliceMs: 5,
-  /** Reads and swaps for one command, whose keys may change in between. */
+  /** The attempts for one command whose keys keep changing. */
   attemptsMax: 16,
-  /** Keys whose state a connection remembers, so that releasing them needs no read. */
+  /** The keys whose state a connection remembers, so that releasing them needs no read. */
   rememberedKeysMax: 1_024,
   rememberedValueBytesMax: 128,
   databasesMax: 65_536,
-  /** Each channel of a lock also counts as a call of the gateway. Those of Sentinel do not, and need no credential. */
+  /**
+   * The channels per connection. A lock channel also counts as a gateway call. Failover channels do not, and
+   * need no credential.
+   */
   channelsMax: 8_192,
   failoverChannelsMax: 32,
   patternBytesMax: 512,
-  /** The names that one SCAN examines. This many fit into a reply. */
+  /** The names that one SCAN examines. This many always fit into a reply. */
   pageNamesMax: 100,
-  /** The pages that one KEYS examines. */
   keysPagesMax: 100,
-  /** The cursors of SCAN that a node remembers. */
   cursorsMax: 8_192,
   scriptBytesMax: 16 * 1024,
-  /** The source of all scripts that a node remembers. */
+  /** The total source size of a node's cached scripts. */
   cachedScriptBytesMax: 512 * 1024,
-  /** A step is an operation, or 64 bytes of a string. So this limits both the time and the memory of a script. */
+  /**
+   * A step is an operation, or 64 bytes of a string. So this limits both the time and the memory of a script.
+   */
   scriptStepsMax: 50_000,
   scriptStringBytesMax: 16 * 1024,
-  /** Blocks and expressions inside each other. */
+  /** The nesting depth of blocks and expressions. */
   scriptNestingMax: 64,
-  /** Calls inside each other, and tables inside each other in a result. */
+  /** The nesting depth of calls, and of tables in a result. */
   scriptDepthMax: 24,
 } as const

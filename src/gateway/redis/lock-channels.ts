@@ -1,4 +1,7 @@
-/** The channels on which lock libraries wait for a release. Their messages come from watches of the locks, at any node. */
+/**
+ * The channels on which lock libraries wait for a release. Their messages come from watching the locks, so
+ * any node can send them.
+ */
 import { ABSENT, type KeysSnapshot } from '../../protocol/key-calls.js'
 import { notForLocks } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
@@ -8,19 +11,21 @@ import { bytesOfText, quoted } from './resp/reply.js'
 
 /** This message makes one waiting thread of Redisson try again. */
 const UNLOCKED = '0'
-/** Spring's registry uses the channel up to version 6.5.2, and then the pattern. */
+/**
+ * Spring's lock registry subscribes to the channel up to version 6.5.2, and to the pattern in later versions.
+ */
 const REGISTRY = { channel: /^(.+)-channel$/s, pattern: /^([^*?[\\]+)-channel:\*$/ }
 
 interface ChannelListener {
-  /** The first call, which may have no messages, comes when no release can be missed. */
+  /** The first call, which may have no messages, signals that no release can be missed from then on. */
   onMessages(messages: string[][]): void
   onEnd(error: unknown): void
 }
 
-/** Begins to watch, and returns a function that cancels the watch. */
+/** Starts watching a channel, and returns a function that cancels the watch. */
 export type LockChannel = (access: KeyAccess, listener: ChannelListener) => () => void
 
-/** Throws for any other channel: a client would wait for its messages forever. */
+/** Throws if the channel is not a lock channel, because the client would wait for its messages forever. */
 export function lockChannelOf(channel: string, isPattern: boolean, database: number): LockChannel {
   checkRedissonObject(channel)
   const names = isPattern ? [] : keysOfChannel(channel).map((key) => nameOfKey(key, database))
@@ -36,13 +41,15 @@ export function lockChannelOf(channel: string, isPattern: boolean, database: num
     access.followFreed(prefix, { onSnapshot: (freed) => onMessages(freed.names.map(messageOf)), onEnd })
 }
 
-/** A lock that is free already is published too: its waiter may have reconnected. */
+/**
+ * Also announces a lock that is already free, because its waiter may have reconnected and missed the release.
+ */
 function redissonChannel(channel: string, names: readonly string[]): LockChannel {
   return (access, { onMessages, onEnd }) => {
     let wereFree: boolean[] | undefined
     const onSnapshot = ({ keys }: KeysSnapshot): void => {
       const areFree = keys.map(({ modRevision }) => modRevision === ABSENT)
-      // Changes are merged, so a lock that is still free may have been held meanwhile.
+      // Notify even if the lock was free before: changes are merged, so it may have been held in between.
       const isFreed = areFree.every(Boolean) || areFree.some((isFree, k) => isFree && wereFree?.[k] === false)
       wereFree = areFree
       onMessages(isFreed ? [['message', channel, UNLOCKED]] : [])

@@ -11,14 +11,13 @@ import type { CommandWords } from './resp/command-reader.js'
 import { OK, RespError, type RespReply, RespStatus } from './resp/reply.js'
 
 const QUEUED = new RespStatus('QUEUED')
-/** What a queued command takes besides its words. */
+/** The memory that a queued command uses in addition to its words. */
 const ENTRY_BYTES = 128
 
 /** The transaction of one connection: WATCH, MULTI, EXEC. */
 export class Multi {
   /** The revision of each name; undefined until it has been read. */
   #watched = new Map<string, number | undefined>()
-  /** Undefined outside of MULTI. */
   #queued: KeyOperation[] | undefined
   #queuedBytes = 0
   #hasFailed = false
@@ -36,19 +35,19 @@ export class Multi {
     return this.isOpen || this.isWatching
   }
 
-  /** The number of queued commands. */
   get length(): number {
     return this.#queued?.length ?? 0
   }
 
-  /** Whatever follows a WATCH runs after it, also on other keys: the watched key may guard those. */
+  /** Adds the watched names, so that a command runs after the WATCH even if it uses other keys. */
   withWatched(names: readonly string[]): readonly string[] {
     return this.#watched.size === 0 ? names : [...this.#watched.keys(), ...names]
   }
 
   /** The job waits only for commands on the same keys, so the transactions of a pipeline overlap. */
   watch(keys: readonly string[], database: number, access: KeyAccess): PipelinedJob {
-    // Clients send the transaction without waiting for this reply. It must not run unguarded.
+    // Mark the transaction as failed in case the checks below throw, because clients send it without waiting
+    // for this reply.
     const hadFailed = this.#hasFailed
     this.#hasFailed = true
     const added = [...new Set(keys.map((key) => nameOfKey(key, database)))].filter(
@@ -71,15 +70,17 @@ export class Multi {
     return OK
   }
 
-  /** If `operationOf` throws, so does EXEC. */
+  /** Queues a command. If `operationOf` throws, EXEC will fail too. */
   queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
-    // phpredis has thrown, and its program may go on without ending the transaction. Laravel would take QUEUED for the grant of a lock.
+    // Repeat the error: after phpredis throws, its program may continue inside the transaction, and Laravel
+    // would mistake QUEUED for a grant.
     if (this.#refusal !== undefined) throw this.#refusal
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
       if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
       const operation = operationOf()
-      // phpredis throws for the reply to a queued command, but not for the same error from EXEC.
+      // Refuse now, because phpredis throws for a queued command's error, but not for the same error from
+      // EXEC.
       if (isUnconditionalSet(words) && !operation.names.every((name) => this.#mayHaveRead(name)))
         throw unconditionalSet()
       this.#queued!.push(operation)
@@ -114,7 +115,7 @@ export class Multi {
     return OK
   }
 
-  /** A script may read any key. */
+  /** True if the transaction may have read the name. A script may read any key. */
   #mayHaveRead(name: string): boolean {
     return (
       this.#watched.has(name) ||

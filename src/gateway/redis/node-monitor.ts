@@ -4,7 +4,7 @@ import { parseAddress } from '../../platform/net/address.js'
 import type { CredentialFiles } from '../../platform/tls/credential-files.js'
 import { ELECTION_GRACE_MS } from '../node-health.js'
 
-/** A node holds back its reply during an election, so it must be given longer than that. */
+/** `silentMsMax` is longer than an election, during which a node holds back its reply. */
 const TIMES = { pingMs: 500, silentMsMax: ELECTION_GRACE_MS + 1_500 }
 const PING = '*1\r\n$4\r\nPING\r\n'
 const PONG = '+PONG\r\n'
@@ -12,8 +12,8 @@ const PONG = '+PONG\r\n'
 type LossListener = (address: string) => void
 
 /**
- * Pings the Redis ports of the other nodes, as a Sentinel does, from the first subscription on. Raft can't tell when one
- * is lost: followers don't hear from each other, and nobody hears from a gateway.
+ * Pings the other nodes' Redis ports, as a Sentinel does, starting with the first subscription. Raft can't
+ * detect these failures: followers don't hear from each other, and nobody hears from a gateway.
  */
 export class NodeMonitor {
   readonly #unwatched: string[]
@@ -32,7 +32,7 @@ export class NodeMonitor {
     this.#times = times
   }
 
-  /** The listener is called once whenever a node that has answered ceases to. */
+  /** The listener is called once each time a node stops answering. */
   subscribe(listener: LossListener): void {
     this.#listeners.add(listener)
     for (const address of this.#unwatched.splice(0)) void this.#watch(address)
@@ -42,7 +42,6 @@ export class NodeMonitor {
     this.#listeners.delete(listener)
   }
 
-  /** Opens no further connection. */
   close(): void {
     this.#isClosed = true
   }
@@ -52,7 +51,8 @@ export class NodeMonitor {
     while (!this.#isClosed) {
       const { hasAnswered, hasFailed } = await this.#pingUntilClosed(address)
       isUp ||= hasAnswered
-      // A full port closes idle connections. So after a mere close, the next connection decides.
+      // A close after good replies is not a failure, because a full port closes idle connections. The next
+      // connection decides.
       if (isUp && (hasFailed || !hasAnswered)) {
         isUp = false
         for (const listener of this.#listeners) listener(address)

@@ -13,13 +13,13 @@ const NODE_IS_DOWN = new RespError(
   'TRYAGAIN the command was not done: this node cannot serve now; use another one',
 )
 
-/** A command that has to wait for something. */
+/** A command whose reply is not available at once. */
 export class PipelinedJob {
   /**
-   * @param names it runs after the earlier commands with one of these names. Undefined: it runs alone, after all
-   * earlier commands, and before the next one is looked at.
-   * @param run gets the deadline of its writes, and may reject with a `RespError`
-   * @param errorCopies unless it is 0, an error is sent as a list that has it this often
+   * @param names the job runs after earlier commands on any of these names. If undefined, it runs alone:
+   * after all earlier commands, and before the next is parsed.
+   * @param run gets the deadline for its writes, and may reject with a `RespError`
+   * @param errorCopies if above 0, an error is sent as an array of this many copies
    */
   constructor(
     readonly names: readonly string[] | undefined,
@@ -35,7 +35,7 @@ export interface CommandHandler {
   readonly isInTransaction: boolean
   /** May throw a `RespError`. */
   handle(words: CommandWords): RespReply | PipelinedJob
-  /** The replies that wait for earlier ones have grown by this much, or have shrunk. */
+  /** Reports a change in the size of the replies that wait for earlier ones. */
   hold(bytes: number): void
   onLimit(limit: string): void
   onDataWrite(write: string): void
@@ -47,8 +47,9 @@ interface ReplyPlace {
 }
 
 /**
- * Reads the commands of one connection, and writes their replies in the same order. Commands on different keys overlap:
- * clients such as ioredis send everything on one connection, and each write takes a round through Raft.
+ * Reads the commands of one connection, and writes their replies in the same order. Commands on different
+ * keys overlap: clients such as ioredis send everything on one connection, and each write takes a round
+ * through Raft.
  */
 export class Pipeline {
   readonly #socket: Duplex
@@ -56,10 +57,10 @@ export class Pipeline {
   readonly #slice: TimeSlice
   readonly #onBug: (error: unknown) => void
   readonly #reader = new CommandReader()
-  /** One for each command whose reply is not written yet. */
+  /** One entry for each command whose reply has not been written. */
   readonly #places: ReplyPlace[] = []
   #commandBytes = 0
-  /** The newest job for each name, and all jobs. They never reject. */
+  /** The newest job for each name. Jobs never reject. */
   readonly #newest = new Map<string, Promise<void>>()
   readonly #jobs = new Set<Promise<void>>()
   #isBlocked = false
@@ -89,19 +90,19 @@ export class Pipeline {
     socket.resume()
   }
 
-  /** Ends after the commands that have arrived, and the rest of a transaction that has begun. */
+  /** Ends the connection after the commands that have arrived, and after any open transaction. */
   drain(): void {
     this.#isDraining = true
     this.#advanceSoon()
   }
 
-  /** Starts no further command, and closes the connection after the replies to the others. */
+  /** Starts no further command, and closes the connection after the pending replies. */
   end(): void {
     this.#isEnding = true
     this.#advanceSoon()
   }
 
-  /** Sends a message that no command has asked for, after the replies that are due. It disconnects a slow consumer. */
+  /** Sends an unsolicited message after the pending replies. A slow consumer is disconnected. */
   push(message: RespReply): void {
     if (this.#isEnding || !this.#socket.writable) return
     const place: ReplyPlace = { encoded: undefined, commandBytes: 0 }
@@ -114,7 +115,7 @@ export class Pipeline {
     this.#advanceSoon()
   }
 
-  /** The replies of one batch from the core leave in one write. */
+  /** Defers `#advance`, so that one batch of replies from the core goes out in one write. */
   #advanceSoon(): void {
     if (this.#isDue) return
     this.#isDue = true
@@ -144,7 +145,6 @@ export class Pipeline {
     return hasRoom && !isHeldBack && !this.#isEnding
   }
 
-  /** Returns false if the next command has not arrived. */
   #startNext(): boolean {
     let words: CommandWords | undefined
     let outcome: RespReply | PipelinedJob
@@ -194,7 +194,7 @@ export class Pipeline {
 
   async #runAfter(earlier: readonly Promise<void>[], run: PipelinedJob['run']): Promise<RespReply> {
     if (earlier.length > 0) await Promise.all(earlier)
-    // Otherwise each command on the same key would wait for a leader in its turn.
+    // Fail at once, or each queued command on the same key would wait for a leader in turn.
     if (this.#isNodeDown) return NODE_IS_DOWN
     const { deadlines } = this.#handler
     const deadlineMs = deadlines.next()
@@ -203,7 +203,8 @@ export class Pipeline {
     } catch (error) {
       return this.#replyToFailure(error)
     } finally {
-      // The commands behind it may have waited just as long, and must not get new deadlines.
+      // After a missed deadline, end the connection: the commands behind this one may be just as old, and
+      // must not get fresh deadlines.
       const hasOthers = this.#places.length > 1 || this.#socket.isPaused()
       if (hasOthers && deadlines.hasPassed(deadlineMs)) this.#sendAway()
     }
@@ -231,7 +232,10 @@ export class Pipeline {
     this.#socket.write(replies, 'latin1')
   }
 
-  /** To destroy a socket with unread input would reset the connection, and the client could lose its replies. */
+  /**
+   * Lingers, because destroying a socket with unread input resets the connection, and the client could lose
+   * its replies.
+   */
   #close(): void {
     const timer = setTimeout(() => this.#socket.destroy(), LINGER_MS).unref()
     this.#socket.once('close', () => clearTimeout(timer)).end()

@@ -29,19 +29,18 @@ import { helloReply, infoReply, ROLE_REPLY } from './server-facts.js'
 import { Subscriptions } from './subscriptions.js'
 import { TimeSlice } from './time-slice.js'
 
-/** The name of a client is a part of the label of its locks. */
+/** A client's name is truncated, because it becomes part of its locks' labels. */
 const NAME_BYTES_MAX = 128
-/** These act at once in a transaction. All others are queued. */
+/** Inside MULTI, these commands run at once instead of being queued. */
 const NOT_QUEUED = new Set(['MULTI', 'EXEC', 'DISCARD', 'WATCH', 'QUIT'])
 const NO_LEADER = new NodeDownError('TRYAGAIN this node has no leader; use another one')
 
 export interface RedisConnectionOptions {
   readonly id: number
-  /** The address of the client. */
   readonly peer: string
   readonly calls: RedisCalls
   readonly deadlines: WriteDeadlines
-  /** For the limits of the port: see `AcceptedConnection`. */
+  /** Counts buffered bytes towards the port's limits: see `AcceptedConnection`. */
   readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
   readonly cursors: ScanCursors
@@ -56,10 +55,10 @@ type ConnectionCommand = readonly [
   run: (connection: RedisConnection, words: CommandWords) => RespReply | PipelinedJob,
 ]
 
-/** For a command that changes how the following ones are handled, or how replies are encoded. */
+/** Creates a job that runs alone, for a command that affects how later commands are handled. */
 const alone = (run: PipelinedJob['run']): PipelinedJob => new PipelinedJob(undefined, run)
 
-/** The state of one Redis client, and the commands that concern it. The commands on keys are in keys/. */
+/** The state of one Redis client, and its connection-level commands. The commands on keys are in keys/. */
 export class RedisConnection implements CommandHandler {
   static readonly #COMMANDS = new Map(
     Object.entries<ConnectionCommand>({
@@ -102,7 +101,7 @@ export class RedisConnection implements CommandHandler {
   #access: KeyAccess
   #database = 0
   #name = ''
-  /** phpredis does not name itself, so this is true until the client names another library. */
+  /** True until the client names another library, because phpredis does not name itself. */
   #mayBePhpredis = true
   #isClosed = false
 
@@ -132,7 +131,6 @@ export class RedisConnection implements CommandHandler {
     return this.#multi.hasBegun
   }
 
-  /** Closes the connection when its work in progress is done. */
   drain(): void {
     this.#waits.end()
     this.#pipeline.drain()
@@ -179,8 +177,9 @@ export class RedisConnection implements CommandHandler {
   }
 
   /**
-   * phpredis ignores an error in place of the replies of EXEC, and throws for one among them. Other libraries throw for the first form. After
-   * WATCH, the error always stands alone, because programs take any list for success.
+   * For phpredis, an error is sent inside the array of replies, because it ignores a bare error from EXEC.
+   * Other libraries get the bare error, as do all clients after WATCH, because programs then take any array
+   * for success.
    */
   #exec(): PipelinedJob {
     const { length, isWatching } = this.#multi
@@ -196,7 +195,10 @@ export class RedisConnection implements CommandHandler {
     )
   }
 
-  /** Load balancers and pools check a node with these commands, and without a credential. */
+  /**
+   * Fails the command if the node has no leader. Load balancers and pools use such commands as health checks,
+   * without a credential.
+   */
   #ifHealthy(run: PipelinedJob['run']): PipelinedJob {
     return new PipelinedJob([], async (deadlineMs) => {
       if (!(await this.#options.health.isHealthy)) throw NO_LEADER
@@ -217,7 +219,7 @@ export class RedisConnection implements CommandHandler {
     return reply
   }
 
-  /** As in a reply to SENTINEL, this node names itself only if it has a majority, and the client has a credential. */
+  /** Announces this node as the new master, but only if it has a majority and the client has a credential. */
   readonly #onNodeLost = (address: string): void => {
     this.#access.read([]).then(
       () => this.#pipeline.push(this.#subscriptions.switchMessages(address, this.#options.addresses.own)),
@@ -237,7 +239,9 @@ export class RedisConnection implements CommandHandler {
     return helloReply(this.version, this.#options.id)
   }
 
-  /** The user name is ignored: the token says who the client is. The core checks it again with every command. */
+  /**
+   * The user name is ignored: the token says who the client is. The core checks it again with every command.
+   */
   async #authenticate(token: string): Promise<RespReply> {
     const access = new KeyAccess(this.#accessOptions, `Bearer ${token}`)
     try {

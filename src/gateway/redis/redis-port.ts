@@ -1,6 +1,7 @@
 /**
- * The port for Redis lock libraries: see docs/use/redis.md. A command passes from `pipeline.ts` to `redis-connection.ts`,
- * which turns it into an operation on keys. `keys/key-access.ts` evaluates that here, and commits it with one swap.
+ * The port for Redis lock libraries: see docs/use/redis.md. A command passes from `pipeline.ts` to
+ * `redis-connection.ts`, which turns it into an operation on keys. `keys/key-access.ts` evaluates the
+ * operation, and commits it with one swap.
  */
 
 import { systemClock } from '../../platform/clock.js'
@@ -17,7 +18,7 @@ import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
 import { ScriptCache } from './script-cache.js'
 
-/** The client takes this for the reply to its first command. */
+/** A refused client reads this as the reply to its first command. */
 const REFUSAL = Buffer.from(`-TRYAGAIN max number of clients reached: ${MEMORY_IS_FULL}\r\n`)
 
 /** @param own the address at which clients reach this port */
@@ -37,7 +38,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
 
   function onConnection(accepted: AcceptedConnection): void {
     if (!memory.admits(accepted, 'redis', REFUSAL)) return
-    // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.
+    // No `onPaused` is needed, because the pipeline already bounds the calls and their bytes.
     const client = new ClientConnection(relay, accepted, {
       flow: { id: accepted.key, protocol: 'redis' },
       callsMax: REDIS_LIMITS.pipelinedMax + REDIS_LIMITS.channelsMax,
@@ -53,7 +54,8 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
     accepted.socket.once('close', () => client.close())
   }
 
-  // Redis never closes an idle connection, and its clients rely on that while they hold a lock. A full port still does.
+  // Disable idle timeouts: Redis has none, and its clients rely on that while they hold a lock. A full port
+  // still closes idle connections.
   const never = Number.POSITIVE_INFINITY
   return new Listener({
     listensFor: 'Redis clients',

@@ -2,10 +2,13 @@ import { createHash } from 'node:crypto'
 import { REDIS_LIMITS } from './limits.js'
 import { compileScript, type LuaScript } from './lua/script.js'
 
-/** What an entry takes besides its source. */
+/** The memory that an entry uses in addition to its source. */
 const ENTRY_BYTES = 256
 
-/** The scripts of one node, by SHA-1. The oldest ones make room: clients send a script again after `NOSCRIPT`. */
+/**
+ * One node's scripts, by SHA-1. Evicting the oldest is safe, because clients resend a script after
+ * `NOSCRIPT`.
+ */
 export class ScriptCache {
   readonly #entries = new Map<string, { readonly script: LuaScript; readonly bytes: number }>()
   #bytes = 0

@@ -1,6 +1,6 @@
 /**
- * Each node is a Sentinel that names itself as the master, because every node serves. A client whose node dies asks the
- * next one, and stays there.
+ * Each node is a Sentinel that names itself as the master, because every node serves. A client whose node
+ * dies asks the next one, and stays there.
  */
 import { parseAddress } from '../../platform/net/address.js'
 import { NodeDownError, unknownSubcommand, wrongArguments } from './errors.js'
@@ -8,10 +8,12 @@ import type { KeyAccess } from './keys/key-access.js'
 import type { CommandWords } from './resp/command-reader.js'
 import { NULL_ARRAY, type RespReply } from './resp/reply.js'
 
-/** Any name finds the master. Some clients look for theirs in a list, and `mymaster` is the usual one. */
+/**
+ * The names that SENTINEL MASTERS lists; lookups accept any name. `mymaster` is the usual default of clients.
+ */
 const MASTER_NAMES = ['lockkeeper', 'mymaster']
 
-/** 'host:port' at which clients reach the Redis ports. */
+/** The 'host:port' addresses at which clients reach the Redis ports. */
 export interface RedisAddresses {
   readonly own: string
   readonly others: readonly string[]
@@ -40,7 +42,7 @@ export async function sentinelReply(
   return replies[key]!(await hasMajority(access))
 }
 
-/** A node that is cut off must not attract clients. Like the status of a node, this needs a credential. */
+/** A node without a majority must not name itself as the master. This check needs a credential. */
 async function hasMajority(access: KeyAccess): Promise<boolean> {
   try {
     await access.read([])
@@ -61,7 +63,7 @@ function hostAndPort(address: string): readonly [string, string] {
   return [host.replace(/^\[|\]$/g, ''), `${port}`]
 }
 
-/** What is published on `+switch-master` when the master has moved. */
+/** Returns the messages for `+switch-master` when the master has moved. */
 export function switchTexts(from: string, to: string): string[] {
   return MASTER_NAMES.map((name) => [name, ...hostAndPort(from), ...hostAndPort(to)].join(' '))
 }

@@ -1,8 +1,11 @@
-/** What clients ask about the server when they connect. */
+/** The replies to HELLO, INFO and ROLE. */
 import { version } from '../../platform/version.js'
 import type { RespReply, RespVersion } from './resp/reply.js'
 
-/** Clients choose their commands by it. From 8.4 on, they extend and release with `SET IFEQ` and `DELEX`. */
+/**
+ * Clients choose their commands by this version. From 8.4 on, they extend and release with `SET IFEQ` and
+ * `DELEX`.
+ */
 const REDIS_VERSION = '8.4.0'
 
 const INFO_SECTIONS = {

@@ -7,16 +7,16 @@ import type { CommandWords } from './resp/command-reader.js'
 import { RespPushes, type RespReply } from './resp/reply.js'
 import { switchTexts } from './sentinel.js'
 
-/** The events of Sentinel, and the channel on which clients of StackExchange.Redis announce a new master. */
+/** Matches Sentinel's event channels, and the channel on which StackExchange.Redis announces a new master. */
 const FAILOVER_CHANNEL =
   /^(\*|(\[-\+\]|[-+])?(switch-master|[so]down|slave|replica|sentinel)[\w-]{0,32}|__Booksleeve_MasterChanged)$/
 const SWITCH_MASTER = '+switch-master'
 const SWITCH_MASTER_PATTERNS = ['*', SWITCH_MASTER, '[-+]switch-master']
 
-/** Each function cancels the watch of a channel. Closing the connection cancels them too. */
+/** Maps each channel to the function that cancels its watch. Closing the connection also cancels them. */
 type WatchedChannels = Map<string, () => void>
 
-/** The channels of one connection. It gets `+switch-master` when another node is lost, and the messages of lock-channels.ts. */
+/** One connection's subscriptions: `+switch-master` for lost nodes, and the channels of lock-channels.ts. */
 export class Subscriptions {
   readonly #channels: WatchedChannels = new Map()
   readonly #patterns: WatchedChannels = new Map()
@@ -35,7 +35,6 @@ export class Subscriptions {
     return this.#switchHeads.length > 0
   }
 
-  /** The messages that say that the master has moved. */
   switchMessages(from: string, to: string): RespPushes {
     const texts = switchTexts(from, to)
     return new RespPushes(
@@ -51,7 +50,7 @@ export class Subscriptions {
     return this.#channels.has(SWITCH_MASTER) ? [['message'], ...heads] : heads
   }
 
-  /** SUBSCRIBE, UNSUBSCRIBE, and the same with P in front. It changes all channels or none, and must run alone. */
+  /** Performs (P)SUBSCRIBE or (P)UNSUBSCRIBE. It changes all channels or none, and must run alone. */
   async change(
     [command, ...channels]: CommandWords,
     access: KeyAccess,
@@ -94,7 +93,10 @@ export class Subscriptions {
     return () => this.#failoverCount--
   }
 
-  /** Resolves when no release can be missed. If one watch is refused, it cancels the others, and sends no message. */
+  /**
+   * Resolves once no release can be missed. If one watch is refused, all are cancelled and no message is
+   * sent.
+   */
   async #watchAll(sources: ReadonlyMap<string, LockChannel>, access: KeyAccess): Promise<WatchedChannels> {
     const watches: WatchedChannels = new Map()
     let early: string[][] | undefined = []
@@ -107,7 +109,8 @@ export class Subscriptions {
           hasBegun = true
           resolve()
         }
-        // Redis has no message that ends one subscription. Clients subscribe again on a new connection.
+        // If a running watch ends, close the connection so that the client resubscribes. Redis can't end a
+        // single subscription.
         const onEnd = (error: unknown): void => (hasBegun ? this.#pipeline.end() : reject(error))
         watches.set(channel, source(access, { onMessages, onEnd }))
       })

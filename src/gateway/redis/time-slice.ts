@@ -1,11 +1,14 @@
 import { REDIS_LIMITS } from './limits.js'
 
-/** The time that one connection has computed in this turn of the event loop. A pipeline of scripts could take seconds. */
+/**
+ * Limits how long one connection computes in an event loop turn, because a pipeline of scripts could take
+ * seconds.
+ */
 export class TimeSlice {
   #usedMs = 0
   #nextTurn: Promise<void> | undefined
 
-  /** Resolves in the next turn. Undefined while there is time left in this one. */
+  /** If this turn's time is used up, a promise that resolves in the next turn. Otherwise undefined. */
   get pause(): Promise<void> | undefined {
     return this.#usedMs < REDIS_LIMITS.sliceMs ? undefined : this.#nextTurn
   }
@@ -23,7 +26,7 @@ export class TimeSlice {
     try {
       return work()
     } finally {
-      // Calls may be nested, and the outer one includes the time of the inner one.
+      // Overwrite the total, because nested calls have already added their time.
       this.#usedMs = usedMs + performance.now() - startMs
     }
   }

@@ -14,12 +14,12 @@ var likePermit = regexp.MustCompile(`#\d+$`)
 
 // fence has the keys of one name or permit in lockkeeper_fences.
 //
-// Permit 0 of "ticket" and the lock "ticket#0" have the same name. So each kind also has a key of its own,
-// and ignores a token that the other kind has stored under the name. A token that neither has stored comes
-// from the procedure, and counts for both. For all other names, the three keys are the same.
+// Permit 0 of "ticket" and the lock "ticket#0" share a name. So each of the two also has its own key, and ignores a
+// token that the other has stored under the shared name. A token that neither has stored comes from the SQL procedure,
+// and counts for both. For all other names, the three keys are equal.
 type fence struct{ name, own, other string }
 
-// fences are the rows of one claim. The methods leave them locked until the transaction ends.
+// fences has the rows of one claim. Its methods leave the rows locked until the transaction ends.
 type fences struct {
 	all           []fence
 	keys, ownKeys []string
@@ -48,7 +48,7 @@ func fencesOf(claim Claim) fences {
 	return f
 }
 
-// raise stores the token unless a greater one is stored, and checks it.
+// raise stores the claim's token, and fails if a greater one is already stored.
 func (f fences) raise(ctx context.Context, tx Tx) error {
 	if slices.ContainsFunc(f.keys, likePermit.MatchString) {
 		if err := f.copyOldTokens(ctx, tx); err != nil {
@@ -86,7 +86,7 @@ func (f fences) check(ctx context.Context, tx Tx) error {
 	return f.compare(stored)
 }
 
-// compare passes only if each fence has exactly this token.
+// compare returns an error unless every fence has exactly the claim's token.
 func (f fences) compare(stored Tokens) error {
 	for _, one := range f.all {
 		shared, newest := stored[one.name], stored[one.own]
@@ -110,10 +110,10 @@ func (f fences) read(ctx context.Context, from Reader, locking string) (Tokens, 
 	return from.Tokens(ctx, "select name, token from lockkeeper_fences where name in ("+list+") order by name "+locking, args...)
 }
 
-// Tokens has rows of lockkeeper_fences, by name.
+// Tokens maps the names in lockkeeper_fences to their tokens.
 type Tokens map[string]uint64
 
-// Rows is the result of a query in any library.
+// Rows is a query result of any PostgreSQL library.
 type Rows interface {
 	Next() bool
 	Scan(...any) error
@@ -140,7 +140,8 @@ func store(ctx context.Context, tx Tx, token uint64, keys ...string) error {
 		" on conflict (name) do update set token = excluded.token where lockkeeper_fences.token < excluded.token", args...)
 }
 
-// parameters sorts the keys, so that transactions on several of them can't deadlock.
+// parameters builds a placeholder list. It sorts the keys, so that transactions lock rows in the same order and can't
+// deadlock.
 func parameters(format string, keys []string, args ...any) (string, []any) {
 	var items []string
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {

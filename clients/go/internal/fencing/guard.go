@@ -1,4 +1,4 @@
-// Package fencing has the steps of the guards, which package sqlguard documents, for any library of PostgreSQL.
+// Package fencing implements the guards for any PostgreSQL library. Package sqlguard documents them.
 package fencing
 
 import (
@@ -18,30 +18,31 @@ import (
 var ErrStaleToken = fmt.Errorf("%w: a later holder has used this database", lockkeeper.ErrLost)
 
 const (
-	// attemptsMax limits the steps of the guard itself.
+	// attemptsMax limits the attempts that fail with a conflict before the work has begun.
 	attemptsMax = 10
-	// PostgreSQL runs the query of a held cursor at the commit, and this query fails.
-	// So nothing can commit the transaction until the guard has closed the cursor.
+	// forbidCommit declares a held cursor whose query fails. PostgreSQL runs that query at commit, so nothing can
+	// commit until the guard has closed the cursor.
 	forbidCommit = "declare lockkeeper_guard cursor with hold for select current_setting('lockkeeper.only_the_guard_may_commit')"
 	allowCommit  = "close lockkeeper_guard"
 	noSuchCursor = "34000"
-	// lib/pq begins each transaction with READ WRITE, which overrides the setting of a demoted primary.
+	// obeyReadOnly restores the read-only setting of a demoted primary, which lib/pq overrides by beginning with READ
+	// WRITE.
 	obeyReadOnly = "select set_config('transaction_read_only', 'on', true) where current_setting('default_transaction_read_only') = 'on'"
-	// This fails on a read-only server. The work could hide the same error of its own statements.
-	// The rollback frees the table, so that the transaction still locks it after those of the work.
+	// requireWritable detects a read-only server up front, because the work could swallow that error. Its rollback
+	// unlocks the table, so that the work's tables are still locked first.
 	requireWritable = "savepoint lockkeeper; select from lockkeeper_fences where false for share; rollback to lockkeeper; release lockkeeper"
 	readOnly        = "25006"
-	// A standby refuses the level serializable with this state, which also stands for any other missing feature.
+	// notSupported is the SQLSTATE of any missing feature, including serializable transactions on a standby.
 	notSupported = "0A000"
 )
 
 var (
 	conflict = regexp.MustCompile(`^(40001|40P01)$`)
-	// refusal also has the states of deferred constraints and triggers.
+	// refusal matches the SQLSTATEs of a rejected commit: conflicts, deferred constraints and triggers.
 	refusal = regexp.MustCompile(`^(40001|40P01|22|23|P0)`)
 )
 
-// Claim is a [lockkeeper.Lock], or describes one that another process holds.
+// Claim is a [lockkeeper.Lock], or a description of a lock that another process holds.
 type Claim interface {
 	Names() []string
 	Token() uint64
@@ -54,18 +55,18 @@ type Reader interface {
 	Tokens(ctx context.Context, query string, args ...any) (Tokens, error)
 }
 
-// Tx adapts a transaction of a library.
+// Tx adapts a library's transaction.
 type Tx interface {
 	Reader
 	Exec(ctx context.Context, query string, args ...any) error
 	Commit(context.Context) error
-	// Rollback is always called last, also after Commit or Discard.
+	// Rollback is always called last, even after Commit or Discard.
 	Rollback(context.Context)
 	// Discard closes the connection if it was taken from a pool.
 	Discard(context.Context)
 }
 
-// Database adapts a pool of a library.
+// Database adapts a library's connection pool.
 type Database[T Tx] interface {
 	Reader
 	// Begin uses the caller's isolation level for work, and "read committed" otherwise.
@@ -81,7 +82,7 @@ type Guard[T Tx] struct {
 	TablePerSchema bool
 }
 
-// Install creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
+// Install creates the table lockkeeper_fences. If the table exists, it needs no CREATE privilege.
 func (g Guard[T]) Install(ctx context.Context) error {
 	return g.run(ctx, false, func(tx T) error {
 		if g.TablePerSchema {
@@ -93,7 +94,8 @@ func (g Guard[T]) Install(ctx context.Context) error {
 	})
 }
 
-// Transaction repeats the work after a conflict only with Retries. The work must pass its statements through the gate.
+// Transaction runs work in a fenced transaction, and repeats it after a conflict up to Retries times. The work must
+// pass its statements through the gate.
 func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Gate) error) error {
 	rows := fencesOf(claim)
 	if rows.token == 0 || len(rows.all) == 0 {
@@ -117,13 +119,13 @@ func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Ga
 		}
 		isConflict := conflict.MatchString(stateOf(err))
 		if isConflict && runs > g.Retries {
-			// Above "read committed", the token of a later holder shows only as a conflict.
+			// Above "read committed", a later holder's token shows up only as a conflict, so check for one.
 			if stale := g.storeToken(ctx, rows); errors.Is(stale, ErrStaleToken) {
 				return notDone(stale)
 			}
 		}
 		if !isConflict || runs > g.Retries || attempt-runs == attemptsMax {
-			// A holder that was frozen finds its connection closed. It needs to know that the lock is lost.
+			// Include the loss of the lock: a holder that was frozen would otherwise see only a closed connection.
 			return errors.Join(claim.Err(), err)
 		}
 		select {
@@ -136,7 +138,7 @@ func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Ga
 
 func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) error) error {
 	if err := g.storeToken(ctx, rows); err != nil {
-		return notDone(err) // Whatever became of the token, the work has not begun.
+		return notDone(err) // Even if the token was stored, the work has not begun.
 	}
 	return g.run(ctx, true, func(tx T) error {
 		var gate Gate
@@ -155,10 +157,11 @@ func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) 
 	})
 }
 
-// storeToken writes only for the first transaction of a lock.
+// storeToken commits the claim's token. It writes only in a lock's first transaction.
 func (g Guard[T]) storeToken(ctx context.Context, rows fences) error {
 	stored, err := rows.read(ctx, g.DB, "")
-	// A standby refuses this read if serializable is the default. Only a transaction can discard its connection.
+	// A standby refuses this read if serializable is the default. Continue in that case, because only a transaction can
+	// discard the connection.
 	if err != nil && stateOf(err) != notSupported {
 		return err
 	}
@@ -220,7 +223,7 @@ func stateOf(err error) string {
 	return ""
 }
 
-// notDone reports Unknown if the cause says so: a rollback does not undo what another call in the work has done.
+// notDone wraps cause as NotDone, or as Unknown if cause reports an effect that a rollback does not undo.
 func notDone(cause error) error {
 	err := &lockkeeper.Error{Outcome: lockkeeper.NotDone, Err: cause}
 	err.Outcome = lockkeeper.OutcomeOf(err)

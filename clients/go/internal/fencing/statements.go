@@ -11,13 +11,13 @@ var (
 	lexeme = regexp.MustCompile(`(?s)--[^\n\r]*|[eE]'(?:[^'\\]|\\.|'\s*')*'|'[^']*'|"[^"]*"|/\*|` +
 		`\$(?:[a-zA-Z_[:^ascii:]][\w[:^ascii:]]*)?\$|([\w[:^ascii:]][\w$[:^ascii:]]*|;)`)
 	commentMark = regexp.MustCompile(`/\*|\*/`)
-	// The "end" of a function's body is not a statement.
+	// functionBody matches an SQL function's body, whose "end" does not end the transaction.
 	functionBody = regexp.MustCompile(` begin atomic (?:.*?; )??end `)
 	ending       = regexp.MustCompile(`; (commit|end|abort|rollback|prepare transaction|close all|close lockkeeper_guard) `)
 	toSavepoint  = regexp.MustCompile(` rollback (?:work |transaction )?to `)
 )
 
-// endingIn returns the first statement in a text of PostgreSQL that ends the transaction, or "".
+// endingIn returns the first statement in query that would end the transaction, or "".
 func endingIn(query string) string {
 	words := functionBody.ReplaceAllString(wordsOf(query), " ")
 	if match := ending.FindStringSubmatch(toSavepoint.ReplaceAllString(words, " savepoint ")); match != nil {
@@ -26,7 +26,7 @@ func endingIn(query string) string {
 	return ""
 }
 
-// wordsOf returns the words in lower case, with a semicolon before each statement. A space follows each of them.
+// wordsOf returns the query's words in lower case, separated by spaces, with a semicolon before each statement.
 func wordsOf(rest string) string {
 	words := []string{";"}
 	for at := lexeme.FindStringSubmatchIndex(rest); at != nil; at = lexeme.FindStringSubmatchIndex(rest) {

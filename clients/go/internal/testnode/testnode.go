@@ -1,18 +1,18 @@
-// Package testnode lets locktest connect without the credentials that the environment has for another cluster.
-// A test cannot unset those variables while other tests run beside it. It also lets locktest free what a test has left.
+// Package testnode gives locktest two hooks into the client. One ignores the credentials in the environment, which
+// parallel tests cannot unset. The other frees the locks that a test leaves behind.
 package testnode
 
 import "context"
 
 type key struct{}
 
-// Context is for connecting to a test's own node. Connecting sets teardown to a function that closes the keeper
-// and frees all its names.
+// Context returns a context for connecting to a test's own node. Connect then sets teardown to a function that closes
+// the keeper and frees all its names.
 func Context(teardown *func()) context.Context {
 	return context.WithValue(context.Background(), key{}, teardown)
 }
 
-// SetTeardown does nothing unless the context is from [Context].
+// SetTeardown passes close to the caller of [Context]. With any other context, it does nothing.
 func SetTeardown(ctx context.Context, close func()) {
 	if teardown, ok := ctx.Value(key{}).(*func()); ok {
 		*teardown = close

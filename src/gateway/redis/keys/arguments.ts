@@ -5,14 +5,14 @@ import { REDIS_LIMITS } from '../limits.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { RespError } from '../resp/reply.js'
 
-/** The least and the greatest number of arguments, without the name of the command. */
+/** The minimum and maximum number of arguments, not counting the command name. */
 export type Arity = readonly [min: number, max?: number]
 
 export function checkArity(words: CommandWords, [min, max = Number.POSITIVE_INFINITY]: Arity): void {
   if (words.length - 1 < min || words.length - 1 > max) throw wrongArguments(words[0])
 }
 
-/** As strict as Redis: no spaces, plus signs or leading zeros, and 64 bits. */
+/** Parses as strictly as Redis: no spaces, plus signs or leading zeros, and at most 64 bits. */
 export function integerOf(word: string): number {
   if (!/^(0|-?[1-9]\d{0,18})$/.test(word) || Math.abs(Number(word)) > 2 ** 63) throw NOT_AN_INTEGER
   return Number(word)
@@ -25,12 +25,12 @@ export function databaseOf(word: string): number {
   return database
 }
 
-/** Only a TTL of more than 100,000 years is shortened. */
+/** The cap affects only TTLs of more than 100,000 years. */
 export function ttlMsOf(word: string, unitMs: number): number {
   return Math.min(integerOf(word) * unitMs, KEY_LIMITS.keyTtlMsMax)
 }
 
-/** The name that a key locks. The core checks the other rules for names. */
+/** Returns the name that a key locks. The core does the remaining validation. */
 export function nameOfKey(key: string, database: number): string {
   const prefix = database === 0 ? '' : `db${database}/`
   if (!/[\x80-\xff]/.test(key)) return prefix + key

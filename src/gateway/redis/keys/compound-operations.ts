@@ -14,7 +14,7 @@ import { isSignalOf, signals } from './signal-list.js'
 
 const NO_SCRIPT = new RespError('NOSCRIPT No matching script. Please use EVAL.')
 
-/** EVAL or EVALSHA, with at least two arguments. */
+/** `words` is an EVAL or EVALSHA with at least two arguments. */
 export function scriptOperationOf(words: CommandWords, database: number, scripts: ScriptCache): KeyOperation {
   const [command, text, keyCount, ...rest] = words
   try {
@@ -31,7 +31,7 @@ export function scriptOperationOf(words: CommandWords, database: number, scripts
     return { ...operation, extensions }
   } catch (error) {
     if (!(error instanceof RespError) || error instanceof UnsupportedError) throw error
-    // In a transaction, Redis reports these among the replies of EXEC.
+    // Defer the error, because in a transaction Redis reports it among the replies of EXEC.
     return { names: [], run: () => error }
   }
 }
@@ -53,7 +53,7 @@ function callOfScript(
   }
 }
 
-/** SELECT lasts until the end of the script. */
+/** Returns the implementation of `redis.call` for one run. A SELECT lasts until the script ends. */
 function commandsOfScript(
   overlay: Overlay,
   firstDatabase: number,
@@ -73,9 +73,9 @@ function commandsOfScript(
 }
 
 /**
- * As in Redis, a command that fails does not stop the others. One that is not supported does, and nothing is written.
+ * As in Redis, a failed command does not stop the rest. An unsupported command does, and nothing is written.
  *
- * @param watched the revision of each name at the time of WATCH; undefined if that has failed
+ * @param watched the revision of each name at the time of WATCH; undefined if WATCH failed
  */
 export function transactionOf(
   queued: readonly KeyOperation[],

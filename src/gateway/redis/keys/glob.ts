@@ -3,13 +3,13 @@ import { REDIS_LIMITS } from '../limits.js'
 
 type GlobPart = '*' | ((byte: string) => boolean)
 
-/** An escaped byte, a class whose closing bracket may be missing, or any other byte. */
+/** Matches an escaped byte, a character class (whose closing bracket may be missing), or any other byte. */
 const PART = /\\.|\[(\^?)((?:\\.|[^\]]-.|[^\]])*)\]?|./gs
 const CLASS_MEMBER = /\\(.)|(.)-(.)|./gs
 
-/** A pattern of Redis. It does not become a regular expression, whose time could be exponential. */
+/** A Redis glob pattern. It is not compiled to a regular expression, which could take exponential time. */
 export class Glob {
-  /** Every match begins with this. */
+  /** The literal text that every match begins with. */
   readonly prefix: string
   readonly #parts: readonly GlobPart[]
 

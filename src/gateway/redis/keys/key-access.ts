@@ -27,7 +27,7 @@ const NO_KEY: KnownKey = {
   ttlLeftMs: undefined,
   isOwn: false,
 }
-/** Shorter values are constants such as `1`, which all holders share. */
+/** A shorter value is probably a constant such as `1`, and does not identify its holder. */
 const UNIQUE_VALUE_BYTES_MIN = 16
 
 type WatchMethod = 'watchKeys' | 'watchFreed'
@@ -37,12 +37,15 @@ interface SnapshotListener<M extends WatchMethod> {
   onEnd(error: unknown): void
 }
 
-/** The calls to the core for one client. `authorization` is as in gRPC, or ''. They fail with a `RefusalError`. */
+/**
+ * The calls to the core for one client. `authorization` is the gRPC header's value, or ''. They fail with a
+ * `RefusalError`.
+ */
 export interface RedisCalls {
   readKeys(request: ReadKeysRequest, authorization: string): Promise<KeysSnapshot>
   swap(request: SwapRequest, authorization: string): Promise<SwapResponse>
   listNames(request: RequestTo<'listNames'>, authorization: string): Promise<ResponseOf<'listNames'>>
-  /** Returns a function that cancels the watch, without a call of `onEnd`. */
+  /** Returns a function that cancels the watch without calling `onEnd`. */
   watch<M extends WatchMethod>(
     method: M,
     request: RequestTo<M>,
@@ -55,7 +58,7 @@ export interface KeyAccessOptions {
   readonly calls: RedisCalls
   readonly slice: TimeSlice
   readonly logger: LineLogger
-  /** What operators see as the holder. */
+  /** Returns the label that operators see as the holder. */
   readonly label: () => string
 }
 
@@ -65,9 +68,10 @@ const NONE_KNOWN: KnownKeys = new Map()
 /**
  * Makes operations atomic and linearizable, for one credential on one connection.
  *
- * An operation is first evaluated against a guess: a key is as this connection has left it, or else absent. If it writes,
- * a swap checks the guess and commits. So taking, extending and releasing a lock take one call each. If it writes
- * nothing, or the guess was wrong, it is evaluated again against confirmed keys. No reply is based on a guess.
+ * An operation is first evaluated against a guess: each key is as this connection left it, or else absent. If
+ * it writes, a swap checks the guess and commits. So taking, extending and releasing a lock take one call
+ * each. If it writes nothing, or the guess was wrong, it is evaluated again against confirmed keys. No reply
+ * is based on an unchecked guess.
  */
 export class KeyAccess {
   readonly #options: KeyAccessOptions
@@ -90,7 +94,10 @@ export class KeyAccess {
       : reply
   }
 
-  /** In one swap, a lock that changes hands often, or whose permission is gone, would let all the others expire. */
+  /**
+   * Extends each lock separately. In one swap, a single contended or forbidden lock would make all the others
+   * expire.
+   */
   async #extendEach(extensions: readonly KeyOperation[], deadlineMs: number): Promise<RespReply> {
     const outcomes = await Promise.allSettled(extensions.map((each) => this.perform(each, deadlineMs)))
     return outcomes.map((outcome) => {
@@ -101,7 +108,10 @@ export class KeyAccess {
     })
   }
 
-  /** Some scripts extend a key, or take it if it is absent. By a wrong guess, such a script is refused as one that takes. */
+  /**
+   * After `BUSY`, reads the keys and tries again. A wrong guess can make a script's extension look like new
+   * work.
+   */
   async #repeatAsHolder(operation: KeyOperation, error: unknown, deadlineMs: number): Promise<RespReply> {
     if (!(error instanceof NodeBusyError)) throw error
     return await this.#perform(operation, await this.read(namesToRead([], operation)), deadlineMs)
@@ -140,7 +150,7 @@ export class KeyAccess {
     }
   }
 
-  /** As `read`. The user's own keys become the guess for the transaction that follows. */
+  /** Like `read`, but remembers the user's own keys as the guess for the transaction that follows. */
   async watch(names: readonly string[]): Promise<KnownKeys> {
     const keys = await this.read(names)
     for (const [name, key] of keys) if (key.isOwn) this.#remember(name, key)
@@ -155,13 +165,16 @@ export class KeyAccess {
     }
   }
 
-  /** Reports the keys that the user may watch, now and after each change, until the returned function is called. */
+  /**
+   * Reports the keys now and after each change, until the returned function is called. Keys that the user may
+   * not watch are omitted.
+   */
   follow(names: readonly string[], listener: SnapshotListener<'watchKeys'>): () => void {
     const keys = names.map((name) => ({ name, key: '' }))
     return this.#watch('watchKeys', { keys, queues: [], omitsRefused: true, needsLeader: true }, listener)
   }
 
-  /** Reports the names with a prefix that become free, until the returned function is called. */
+  /** Reports each name under the prefix that becomes free, until the returned function is called. */
   followFreed(prefix: string, listener: SnapshotListener<'watchFreed'>): () => void {
     return this.#watch('watchFreed', { prefix }, listener)
   }
@@ -179,7 +192,7 @@ export class KeyAccess {
     }
   }
 
-  /** Resolves with the present keys if they are not as the overlay has read them. */
+  /** Resolves with undefined if the swap is applied, and otherwise with the keys' current states. */
   async #swap(
     overlay: Overlay,
     names: readonly string[],
@@ -251,12 +264,18 @@ export class KeyAccess {
   }
 }
 
-/** Other values may lead a script to its other keys. Reading them all saves a round for each. */
+/**
+ * Returns the keys used so far and all declared keys. That saves a round trip if the real values lead a
+ * script to more keys.
+ */
 function namesToRead(used: readonly string[], { names }: KeyOperation): string[] {
   return [...new Set([...used, ...names])].slice(0, KEY_LIMITS.keysMax)
 }
 
-/** An operation that fails writes nothing. Its error is a reply like any other, and may be due to a wrong guess. */
+/**
+ * Returns an operation's error as its reply, because a wrong guess may have caused it. A failed operation
+ * writes nothing.
+ */
 function evaluate({ run }: KeyOperation, overlay: Overlay): RespReply {
   try {
     return overlay.atomically(() => {

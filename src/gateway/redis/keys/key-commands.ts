@@ -1,4 +1,4 @@
-/** The commands on keys. Clients, scripts and transactions all run these, against an overlay. */
+/** The commands on keys. Clients, scripts and transactions all run them against an overlay. */
 import type { KeyLifetime } from '../../../protocol/key-calls.js'
 import { hasCondition } from '../data-writes.js'
 import { notForLocks, SYNTAX_ERROR, unconditionalSet, unknownCommand, wrongArguments } from '../errors.js'
@@ -11,9 +11,11 @@ import { removesLatch } from './redisson.js'
 
 interface KeyCommand {
   readonly arity: Arity
-  /** Whether the argument with this index is a key. */
   readonly isKey: (index: number) => boolean
-  /** In `args`, names have replaced the keys. An error that a script may catch must come before the first write. */
+  /**
+   * In `args`, keys are replaced by lock names. An error that a script may catch must be thrown before the
+   * first write.
+   */
   readonly run: (overlay: Overlay, args: readonly [string, ...string[]]) => RespReply
 }
 
@@ -76,20 +78,21 @@ const KEY_COMMANDS = new Map<string, KeyCommand>(
   }),
 )
 
-/** Something to evaluate against an overlay, as often as necessary. */
+/** A command, script or transaction. It may be evaluated several times, each against a new overlay. */
 export interface KeyOperation {
-  /** The names that it is known to use. */
+  /** The names that the operation is known to use. */
   readonly names: readonly string[]
-  /** It has a script that declares no keys, and may take them from its arguments. */
+  /** True if a script declares no keys, and so may take them from its arguments. */
   readonly mayUseAnyName?: boolean
-  /** It is a script or a transaction. */
+  /** True for a script or a transaction. */
   readonly isCompound?: boolean
-  /** It extends unrelated locks. Each of these extends one of them, and replies with `[1]` or `[0]`. */
+  /**
+   * Set for a script that extends unrelated locks: one operation per lock, which replies with `[1]` or `[0]`.
+   */
   readonly extensions?: readonly KeyOperation[]
   readonly run: (overlay: Overlay) => RespReply
 }
 
-/** Throws a `RespError` for an unknown command, a wrong number of arguments or an invalid key. */
 export function keyOperationOf(words: CommandWords, database: number): KeyOperation {
   if (removesLatch(words)) return { names: [], run: () => 0 }
   const command = KEY_COMMANDS.get(words[0].toUpperCase())

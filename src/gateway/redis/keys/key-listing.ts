@@ -13,8 +13,8 @@ const { cursorsMax, pageNamesMax, keysPagesMax, replyBytesMax } = REDIS_LIMITS
 const OTHER_DATABASE = /^db[1-9]\d{0,4}\//
 
 /**
- * Clients parse a cursor as a number, which can't hold a name, and send it on any connection of their pool. So a node
- * remembers the names of its newest cursors. They are random, so that a cursor of another node is refused.
+ * Maps the newest SCAN cursors to names, because a cursor must be a number. The node keeps them, because
+ * clients continue on any pooled connection. They are random, so that another node's cursor is refused.
  */
 export class ScanCursors {
   readonly #names = new Map<string, string>()
@@ -72,7 +72,7 @@ export async function keysReply(pattern: string, context: ListingContext): Promi
   throw overLimit('there are too many names for KEYS; use SCAN, or a pattern with a longer prefix')
 }
 
-/** The next page begins after the name `last`, which is undefined at the end. */
+/** `last` is the name after which the next page begins, or undefined at the end. */
 async function pageOf(
   glob: Glob,
   after: string,

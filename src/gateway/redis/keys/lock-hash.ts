@@ -1,4 +1,7 @@
-/** A reentrant lock is a hash with one field, its owner, which counts the entries. It is stored as the value of its key. */
+/**
+ * A reentrant lock is a hash with one field, whose name is the owner and whose value is the hold count. It is
+ * stored as the key's value.
+ */
 import { notForLocks } from '../errors.js'
 import { integerOf } from './arguments.js'
 import type { Overlay } from './overlay.js'
@@ -6,19 +9,19 @@ import type { Overlay } from './overlay.js'
 interface LockHash {
   readonly field: string
   readonly count: number
-  /** The id of the last unlock that has left the lock held, or ''. It has no colon. */
+  /** The id of the last unlock that left the lock held, or ''. It contains no colon. */
   readonly unlockId: string
 }
 
 const STORED_HASH = /^lockkeeper:hash:(-?\d{1,16}):([^:]*):(.*)$/s
 
-/** Undefined if the key is absent, hidden, or held in another way. */
+/** Returns undefined if the key is absent, hidden, or not a lock hash. */
 export function hashOf(overlay: Overlay, name: string): LockHash | undefined {
   const match = STORED_HASH.exec(overlay.examine(name) ?? '')
   return match === null ? undefined : { count: Number(match[1]), unlockId: match[2]!, field: match[3]! }
 }
 
-/** A key that exists keeps its holder, its token and its TTL. */
+/** An existing key keeps its holder, token and TTL. */
 export function putHash(overlay: Overlay, name: string, { count, unlockId, field }: LockHash): void {
   const value = `lockkeeper:hash:${count}:${unlockId}:${field}`
   overlay.put(name, value, { kind: 'unchanged' }, { keepsHolder: true })

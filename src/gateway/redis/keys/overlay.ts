@@ -4,14 +4,21 @@ import { overLimit, unconditionalSet } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { PendingToken, UnsupportedError } from '../resp/reply.js'
 
-/** The value of a name that is in use in another way, or of a key that the user may not see. It matches nobody's. */
+/**
+ * The value shown for a name that is in use in another way, or hidden from the user. It matches no client's
+ * value.
+ */
 const HIDDEN_VALUE = `lockkeeper:taken:${randomUUID()}`
-/** Some clients wait for as long as PTTL says, and nobody knows when such a name will be free. */
+/**
+ * The TTL reported for a name that is in use in another way. It is short, because some clients sleep for as
+ * long as PTTL says.
+ */
 const TAKEN_TTL_MS = 100
-/** A client that a message wakes needs to ask again only in case that is lost. */
+/**
+ * A client that is woken by a message gets a longer TTL, because it polls only in case the message is lost.
+ */
 const TAKEN_TTL_MS_IF_WOKEN = 10_000
 
-/** What is known or assumed about a key: see `KeyState`. */
 export interface KnownKey {
   readonly modRevision: number
   readonly value: string | undefined
@@ -20,7 +27,7 @@ export interface KnownKey {
   readonly isOwn: boolean
 }
 
-/** A key that is put. `holder` is set if it gets a new one. */
+/** A pending put. `holder` is set if the key gets a new holder. */
 export interface PutKey {
   readonly value: string | undefined
   readonly lifetime: KeyLifetime
@@ -28,21 +35,27 @@ export interface PutKey {
 }
 
 /**
- * One evaluation of a command, script or transaction. It sees its own writes on top of the keys that it has read, and
- * records both, for one swap.
+ * One evaluation of a command, script or transaction. It sees its own writes on top of the keys that it has
+ * read, and records both, for one swap.
  */
 export class Overlay {
   readonly reads = new Map<string, KnownKey>()
-  /** A revision says nothing about the time that is left, so a swap can't check what was concluded from that. */
+  /** True if a remaining TTL was read. A swap can't check that, because it compares only revisions. */
   usesTime = false
-  /** The client has looked for its field in a hash, as Redisson does, which waits on a channel. */
+  /**
+   * True if the client has used HEXISTS, as Redisson does. Such a client waits on a channel instead of
+   * polling.
+   */
   isWokenByRelease = false
-  /** Subscribers watch the locks themselves, so a message may only accompany a release, or an attempt at one. */
+  /**
+   * PUBLISH is allowed only along with an attempted release, because subscribers watch the locks and never
+   * get the message itself.
+   */
   publishes = false
   releases = false
-  /** The scripts of a transaction share the steps of one. */
+  /** All scripts of a transaction share this budget. */
   stepsLeft: number = REDIS_LIMITS.scriptStepsMax
-  /** Null: the key is removed. */
+  /** A null value means that the key is removed. */
   #writes = new Map<string, PutKey | null>()
   readonly #examined = new Set<string>()
   readonly #lookUp: (name: string) => KnownKey
@@ -55,7 +68,6 @@ export class Overlay {
     return this.#writes
   }
 
-  /** Undoes the writes of `action` if it throws. */
   atomically<T>(action: () => T): T {
     const before = this.#writes.size === 0 ? undefined : new Map(this.#writes)
     try {
@@ -66,7 +78,7 @@ export class Overlay {
     }
   }
 
-  /** Returns the value, or null. After this, the key may be put. */
+  /** Returns the value, or null. A key must be examined before it is put. */
   examine(name: string): string | null {
     this.#examined.add(name)
     return this.#exists(name)
@@ -78,7 +90,7 @@ export class Overlay {
     return this.#read(name).modRevision
   }
 
-  /** The key must exist. Undefined: it never expires. */
+  /** The key must exist. Returns undefined if it never expires. */
   ttlLeftMs(name: string): number | undefined {
     const lifetime = this.#writes.get(name)?.lifetime
     if (lifetime?.kind === 'ttl') return lifetime.ttlMs
@@ -97,7 +109,10 @@ export class Overlay {
     if (!this.#examined.has(name)) throw unconditionalSet()
   }
 
-  /** The same value keeps the claim and its token. Another value is another holder, unless `keepsHolder` is set. */
+  /**
+   * Putting the same value keeps the claim and its token. A different value means a new holder, unless
+   * `keepsHolder` is set.
+   */
   put(name: string, value: string, lifetime: KeyLifetime, { keepsHolder = false } = {}): void {
     this.checkExamined(name)
     if (this.revisionOf(name) === TAKEN)
@@ -115,7 +130,6 @@ export class Overlay {
     })
   }
 
-  /** Returns false if there is no key to change. */
   expire(name: string, ttlMs: number): boolean {
     if (!this.#isKey(name)) return false
     const value = this.#writes.get(name)?.value
@@ -123,7 +137,6 @@ export class Overlay {
     return true
   }
 
-  /** Returns false if there is no key to remove. */
   remove(name: string): boolean {
     this.releases = true
     if (!this.#isKey(name)) return false
@@ -132,7 +145,6 @@ export class Overlay {
     return true
   }
 
-  /** As a swap takes it. */
   writeOf(name: string): KeyWrite | undefined {
     const put = this.#writes.get(name)
     if (put === undefined) return undefined
@@ -142,7 +154,10 @@ export class Overlay {
     return { kind: 'put', value, lifetime: put.lifetime, isNewHolder }
   }
 
-  /** For a put that keeps the value. A user who changes the key of another one still becomes its new holder. */
+  /**
+   * Returns the holder for a put that keeps the value. A user who changes another user's key becomes its new
+   * holder.
+   */
   #keptHolder(name: string): PendingToken | undefined {
     return this.#writes.get(name)?.holder ?? (this.#read(name).isOwn ? undefined : new PendingToken())
   }

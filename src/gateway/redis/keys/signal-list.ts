@@ -1,6 +1,6 @@
 /**
- * python-redis-lock wakes the waiters for `lock:NAME` through the list `lock-signal:NAME`. That list does not become a
- * name here: a release skips it, and `BLPOP` waits until the lock is free.
+ * python-redis-lock wakes the waiters for `lock:NAME` through the list `lock-signal:NAME`. That list is not
+ * stored here: a release skips it, and `BLPOP` waits until the lock is free.
  */
 import { ABSENT } from '../../../protocol/key-calls.js'
 import { notForLocks } from '../errors.js'
@@ -13,12 +13,11 @@ const SIGNAL = 'lock-signal:'
 const TIMER_MS_MAX = 2 ** 31 - 1
 const SKIPPED: ReadonlySet<string> = new Set(['DEL', 'LPUSH', 'PEXPIRE', 'EXPIRE'])
 
-/** Whether `key` is the list of the lock with the key `lockKey`. */
 export function isSignalOf(lockKey: string, key: string): boolean {
   return key.startsWith(SIGNAL) && lockKeyOf(key) === lockKey
 }
 
-/** Whether a command of a script changes only the list of this lock. */
+/** True if a script's command changes only this lock's signal list. */
 export function signals(lockKey: string, [command, key = '', ...rest]: CommandWords): boolean {
   const verb = command.toUpperCase()
   return isSignalOf(lockKey, key) && SKIPPED.has(verb) && (verb !== 'DEL' || rest.length === 0)
@@ -28,12 +27,13 @@ function lockKeyOf(signal: string): string {
   return `lock:${signal.slice(SIGNAL.length)}`
 }
 
-/** The `BLPOP` commands of one connection. */
 export class SignalWaits {
   readonly #wakes = new Set<() => void>()
   #isEnding = false
 
-  /** Wakes all, so that none keeps the connection open. A waiter that is woken too early only tries again. */
+  /**
+   * Wakes all waiters, so that none keeps the connection open. A client that is woken early just tries again.
+   */
   readonly end = (): void => {
     this.#isEnding = true
     for (const wake of this.#wakes) wake()

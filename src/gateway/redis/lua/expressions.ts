@@ -42,13 +42,14 @@ export class ExpressionCompiler {
     return (frame) => fixed.map((evaluate) => evaluate(frame)).concat(open(frame))
   }
 
-  /** The table and the key of a field. */
+  /** Compiles the table and the key of a field access. */
   field(node: Lua.MemberExpression | Lua.IndexExpression): readonly [base: Evaluator, key: Evaluator] {
     if (node.type === 'IndexExpression') return [this.one(node.base), this.one(node.index)]
     const { base, indexer, identifier } = node
     const { name } = identifier
     const isGlobal = base.type === 'Identifier' && this.scope.cellOf(base.name) < 0
-    // Scripts for several versions of Lua ask for `table.unpack`, which is nil in 5.1.
+    // Reject unknown library members, except `table.unpack`: portable scripts test for it, and it is nil in
+    // 5.1.
     if (
       isGlobal &&
       name !== 'unpack' &&
@@ -157,7 +158,7 @@ export class ExpressionCompiler {
         else keyed.push([key(frame), value(frame)])
       const table = new LuaTable(list.concat(tail(frame)))
       const { length } = table.list
-      // A value by position wins over one with the same key.
+      // A positional value overrides an explicit key with the same index.
       for (const [key, value] of keyed)
         if (!(Number.isInteger(key) && (key as number) >= 1 && (key as number) <= length))
           setField(table, key, value, frame.run)
@@ -165,7 +166,10 @@ export class ExpressionCompiler {
     }
   }
 
-  /** The tree does not show parentheses, so this counts those between the end of `last` and that of its parent. */
+  /**
+   * The syntax tree omits parentheses, so this counts the closing ones between the end of `last` and the end
+   * of its parent.
+   */
   #isInParentheses(last: Lua.Node, parent: Lua.Node | undefined): boolean {
     if (parent === undefined) return false
     const closing = this.scope.code.slice(rangeOf(last)[1], rangeOf(parent)[1]).split(')').length - 1

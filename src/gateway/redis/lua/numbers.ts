@@ -4,7 +4,7 @@ const DIGITS = 14
 const NUMBER =
   /^[ \t-\r]*([-+]?)((?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|0x[\da-f]+|inf|infinity|nan)[ \t-\r]*$/i
 
-/** A number, or a string that Lua reads as one. */
+/** Converts a value to a number as Lua does, or returns undefined. */
 export function numberIn(value: LuaValue, run: ScriptRun): number | undefined {
   if (typeof value !== 'string') return typeof value === 'number' ? value : undefined
   run.spend(value.length >> 3)
@@ -14,12 +14,15 @@ export function numberIn(value: LuaValue, run: ScriptRun): number | undefined {
   return sign === '-' ? -size : size
 }
 
-/** A string, or a number as Lua writes it. */
+/** Converts a value to a string as Lua does, or returns undefined. */
 export function stringIn(value: LuaValue): string | undefined {
   return typeof value === 'string' ? value : typeof value === 'number' ? formatNumber(value) : undefined
 }
 
-/** The format `%.14g` of C, except that exact whole numbers keep all their digits: a token from the clock has 15. */
+/**
+ * Formats like C's `%.14g`, except that exact integers keep all their digits, because clock-based fencing
+ * tokens have 15.
+ */
 function formatNumber(number: number): string {
   if (Object.is(number, -0)) return '-0'
   if (Number.isInteger(number) && Math.abs(number) <= 2 ** 53) return String(number)

@@ -1,11 +1,11 @@
-/** The table `redis` of scripts, and the conversions between replies and Lua values. They are those of Redis. */
+/** The `redis` table of scripts. It converts between replies and Lua values as Redis does. */
 import type { CommandWords } from '../resp/command-reader.js'
 import { PendingToken, RespError, type RespReply, RespStatus, UnsupportedError } from '../resp/reply.js'
 import { wholePart } from './numbers.js'
 import { type LuaArguments, libraryOf } from './standard-library.js'
 import { LuaTable, type LuaValue, type ScriptRun } from './values.js'
 
-/** A command costs about as much as this many operations. */
+/** The steps charged for one Redis command. */
 const COMMAND_STEPS = 10
 
 export const REDIS_LIBRARY = libraryOf({
@@ -25,7 +25,7 @@ export const REDIS_LIBRARY = libraryOf({
     args.run.allocate(text.length)
     return [LuaTable.of({ err: text.includes(' ') ? text : `ERR ${text}` })]
   },
-  // Scripts for Redis before version 5 begin with this.
+  // Scripts written for Redis before version 5 call this first.
   replicate_commands: () => [true],
 })
 
@@ -47,7 +47,6 @@ function toLua(reply: RespReply): LuaValue {
   return Array.isArray(reply) ? new LuaTable(reply.map(toLua)) : false
 }
 
-/** An array ends at its first nil. */
 export function replyOfLua(value: LuaValue, run: ScriptRun): RespReply {
   run.spend(1)
   run.spendOn(value)

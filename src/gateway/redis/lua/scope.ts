@@ -3,19 +3,19 @@ import { REDIS_LIMITS } from '../limits.js'
 import { RespError } from '../resp/reply.js'
 import type { LuaValue, ScriptRun } from './values.js'
 
-/** As in Lua. */
+/** The same limit as in Lua. */
 const LOCALS_MAX = 200
 
-/** One call of a function. A closure shares the cells of the variables around it. */
+/** One call of a function. Each variable is a cell, which closures share. */
 export interface LuaFrame {
   readonly run: ScriptRun
   readonly cells: { value: LuaValue }[]
   readonly varargs: readonly LuaValue[]
 }
 
-/** What the compiler knows at one place in a script. */
+/** The compiler's view of the variables at one point in a script. */
 export class LuaScope {
-  /** The visible variables, also those of enclosing functions. The index of each is that of its cell. */
+  /** The visible variables, including those of enclosing functions, indexed by cell. */
   readonly #names: string[] = []
   #nesting = 0
 
@@ -36,7 +36,7 @@ export class LuaScope {
     return this.#names.lastIndexOf(name)
   }
 
-  /** Compiles a part of `node`. Variables that are declared in it are not visible afterwards. */
+  /** Compiles a part of `node` in a nested scope. */
   inside<T>(node: Node, compile: () => T): T {
     const { size } = this
     if (++this.#nesting > REDIS_LIMITS.scriptNestingMax) refuseScript(node, 'the script is nested too deeply')
@@ -51,7 +51,7 @@ export function lineOf(node: Node): number {
   return node.loc!.start.line
 }
 
-/** The types of luaparse leave out what its option `ranges` adds. */
+/** luaparse's types omit the `range` property that its option `ranges` adds. */
 export function rangeOf(node: Node): readonly [start: number, end: number] {
   return (node as Node & { range: [number, number] }).range
 }

@@ -1,6 +1,6 @@
 /**
- * Scripts run in a small interpreter of Lua 5.1, and not in a full virtual machine: only what is written in this folder
- * exists, and one counter bounds all of it. luaparse makes the tree, which is compiled to closures once.
+ * Scripts run in a small Lua 5.1 interpreter, so they can use only what this folder implements, and one step
+ * counter bounds all of it. luaparse builds the syntax tree, which is compiled to closures once.
  */
 import luaparse, { type Chunk } from 'luaparse'
 import { REDIS_LIMITS } from '../limits.js'
@@ -18,7 +18,9 @@ const PARSER_OPTIONS = {
   ranges: true,
 } as const
 
-/** Returns the reply. Throws a `RespError` if the script fails, and passes on whatever else `perform` throws. */
+/**
+ * Returns the reply. Throws a `RespError` if the script fails, and passes on whatever else `perform` throws.
+ */
 export type LuaScript = (
   keys: readonly string[],
   args: readonly string[],
@@ -26,7 +28,10 @@ export type LuaScript = (
   budget: StepBudget,
 ) => RespReply
 
-/** Throws a `RespError` if the script is invalid or uses something that is not supported, even in a branch. */
+/**
+ * Throws a `RespError` if the script is invalid or uses an unsupported feature, even in a branch that never
+ * runs.
+ */
 export function compileScript(source: string): LuaScript {
   const { scriptBytesMax } = REDIS_LIMITS
   if (source.length > scriptBytesMax) throw compileError(`the script has more than ${scriptBytesMax} bytes`)
@@ -47,13 +52,13 @@ function parse(source: string): Chunk {
   try {
     return luaparse.parse(withPlainBreaks(source), PARSER_OPTIONS)
   } catch (error) {
-    // luaparse has no limit of its own for nesting, and runs out of stack.
+    // luaparse does not limit nesting, so it can overflow the stack.
     if (error instanceof RangeError) throw compileError('the script is nested too deeply')
     throw compileError((error as Error).message.replace(/^\[(\d+):\d+\]/, 'user_script:$1:').slice(0, 256))
   }
 }
 
-/** Lua 5.1 allows a semicolon after `break`, and luaparse does not. A space replaces it. */
+/** Replaces a semicolon after `break` with a space. Lua 5.1 allows it, but luaparse does not. */
 function withPlainBreaks(source: string): string {
   if (!source.includes('break')) return source
   const lexer = luaparse.parse(source, { ...PARSER_OPTIONS, wait: true })

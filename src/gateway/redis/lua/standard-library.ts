@@ -1,4 +1,7 @@
-/** The part of Lua's library that scripts for locks use. It has no patterns, whose time no counter could bound. */
+/**
+ * The part of Lua's standard library that lock scripts use. It omits patterns, whose running time the step
+ * counter could not bound.
+ */
 import { PendingToken, RespError } from '../resp/reply.js'
 import { numberIn, stringIn, wholePart } from './numbers.js'
 import { isTruthy, type LuaFunction, LuaTable, type LuaValue, luaTypeOf, type ScriptRun } from './values.js'
@@ -36,14 +39,13 @@ export class LuaArguments {
     return value instanceof LuaTable ? value : this.#refuse(place, 'table')
   }
 
-  /** A table that the function changes. */
   changedTable(place: number): LuaTable {
     const table = this.table(place)
     if (table.isReadOnly) this.run.fail('Attempt to modify a readonly table')
     return table
   }
 
-  /** Accounts for a string that is at most as long as an argument. */
+  /** Charges for a string after it was built. Use it only if the string is no longer than an argument. */
   made(text: string): [string] {
     this.run.allocate(text.length)
     return [text]
@@ -69,7 +71,6 @@ export function libraryOf(members: Readonly<Record<string, Builtin | number>>): 
   return library
 }
 
-/** The values of the keys from `first` to `last`. */
 function valuesOf(args: LuaArguments, first: number, last: number): LuaValue[] {
   const table = args.table(1)
   const length = Math.max(0, last - first + 1)

@@ -14,7 +14,9 @@ type Executor = (frame: LuaFrame) => BlockExit
 /** Evaluates the left side of an assignment, and returns the function that stores the value. */
 type AssignmentTarget = (frame: LuaFrame) => (value: LuaValue) => void
 
-/** Turns statements into closures. Each spends a step when it runs, and so does each block, even an empty one. */
+/**
+ * Turns statements into closures. Each spends a step when it runs, and so does each block, even an empty one.
+ */
 export class StatementCompiler {
   readonly #scope: LuaScope
   readonly #expressions: ExpressionCompiler
@@ -24,7 +26,7 @@ export class StatementCompiler {
     this.#expressions = new ExpressionCompiler(scope, (node) => this.#function(node))
   }
 
-  /** Returns the body of a script, or of a function. */
+  /** Compiles the body of a script or a function. */
   body(node: Lua.Chunk | Lua.FunctionDeclaration): (frame: LuaFrame) => readonly LuaValue[] {
     const execute = this.#block(node)
     return (frame) => afterLoop(execute(frame)) ?? NOTHING
@@ -89,7 +91,10 @@ export class StatementCompiler {
     }
   }
 
-  /** Returns the function that gives the variables new cells, so that closures of an earlier iteration keep theirs. */
+  /**
+   * Returns the function that gives the variables new cells, so that closures of an earlier iteration keep
+   * theirs.
+   */
   #declare(
     variables: readonly Lua.Identifier[],
   ): (frame: LuaFrame, values: readonly LuaValue[]) => undefined {
@@ -169,7 +174,6 @@ export class StatementCompiler {
     }
   }
 
-  /** The condition sees the variables of the body. */
   #repeat(node: Lua.RepeatStatement): Executor {
     const [body, test] = [this.#sequence(node.body), this.#expressions.one(node.condition)]
     return (frame) => {

@@ -10,10 +10,10 @@ export type LuaValue = undefined | boolean | number | string | LuaTable | LuaFun
 export type LuaFunction = (args: readonly LuaValue[], run: ScriptRun) => readonly LuaValue[]
 
 export class LuaTable {
-  /** The values of the keys from 1 on. The last one is never nil. */
+  /** The array part: the values of the keys 1, 2, and so on. The last is never nil. */
   readonly list: LuaValue[]
   #fields: Map<LuaValue, LuaValue> | undefined
-  /** Libraries are shared by all scripts. */
+  /** True for libraries, because all scripts share them. */
   isReadOnly = false
 
   constructor(list: LuaValue[] = []) {
@@ -57,14 +57,12 @@ export class LuaTable {
   }
 }
 
-/** The steps that one command has left, for all its scripts. */
 export interface StepBudget {
   stepsLeft: number
 }
 
 /** One run of a script: what it can reach, and what it has spent. */
 export class ScriptRun {
-  /** The line of the current statement. */
   line = 1
   #depth = 0
 
@@ -81,18 +79,18 @@ export class ScriptRun {
     if (this.budget.stepsLeft < 0) this.#exceed(`the script takes more than ${scriptStepsMax} steps`)
   }
 
-  /** For work that grows with the length of a string, such as comparing or hashing it. */
+  /** Charges for work that is linear in a string's length, such as comparing or hashing it. */
   spendOn(value: LuaValue): void {
     if (typeof value === 'string') this.spend(Math.floor(value.length / BYTES_PER_STEP))
   }
 
-  /** Call it before the string is made. */
+  /** Charges for a new string. Call it before building the string. */
   allocate(length: number): void {
     if (length > scriptStringBytesMax) this.#exceed(`a string has more than ${scriptStringBytesMax} bytes`)
     this.spend(Math.ceil(length / BYTES_PER_STEP))
   }
 
-  /** Runs something that may recurse. No error can be caught, so the depth needs no repair after one. */
+  /** Runs `action` within the depth limit. It needs no `finally`, because an error ends the script. */
   nested<T>(action: () => T): T {
     if (++this.#depth > scriptDepthMax)
       this.#exceed(`calls or tables are nested more than ${scriptDepthMax} deep`)

@@ -9,18 +9,22 @@ const CR = 0x0d
 const ARRAY = 0x2a
 const BULK = 0x24
 const TLS_HANDSHAKE = 0x16
-/** The limit for a line with a length, and for a command that is typed as a line. */
+/** The size limit for a length line or an inline command. */
 const LINE_BYTES_MAX = 8 * 1024
 const EMPTY = Buffer.alloc(0)
 
-/** The name of a command, and its arguments. */
 export type CommandWords = readonly [name: string, ...args: string[]]
 
-/** Splits the input of a connection into commands. They are flat arrays of strings in both versions of RESP. */
+/**
+ * Splits the input of a connection into commands. They are flat arrays of strings in both versions of RESP.
+ */
 export class CommandReader {
   #buffer: Buffer = EMPTY
   #at = 0
-  /** Input that is not in the buffer yet. It is joined only when enough has arrived, however small the pieces are. */
+  /**
+   * Input that is not in the buffer yet. Pieces are joined only when enough has arrived, to avoid copying for
+   * each one.
+   */
   #pieces: Buffer[] = []
   #piecesBytes = 0
   #words: string[] = []
@@ -34,7 +38,10 @@ export class CommandReader {
     this.#piecesBytes += piece.length
   }
 
-  /** Returns undefined if the next command is incomplete. Throws a `RespError`, after which no input can be trusted. */
+  /**
+   * Returns undefined if the next command is incomplete. After it throws a `RespError`, no further input can
+   * be trusted.
+   */
   next(): CommandWords | undefined {
     while (this.#wordsLeft === 0) {
       const line = this.#line()
@@ -105,9 +112,10 @@ export class CommandReader {
   }
 }
 
-/** Health checks and people send commands as lines. */
+/** Parses an inline command, as health checks and people send them. */
 function typedCommand(line: string): CommandWords {
-  // Any web page can make a browser post to this port, and the lines of its body would be commands.
+  // Reject HTTP: any web page can make a browser post to this port, and the body's lines would run as
+  // commands.
   if (/ HTTP\/\d\.\d$|^host:/i.test(line))
     throw protocolError('this port speaks the Redis protocol, not HTTP')
   if (/["']/.test(line)) throw protocolError('quotes are not supported in inline commands; use redis-cli')
@@ -120,7 +128,10 @@ function protocolError(problem: string): RespError {
   return new RespError(`ERR Protocol error: ${problem}`)
 }
 
-/** `words` have been read so far. No lock has such a value, so a script or a `SET` is taken for a write of data, too. */
+/**
+ * `words` is the command so far. No lock has such a large value, so a script or a plain `SET` also counts as
+ * a data write.
+ */
 function tooLargeCommand(words: readonly string[]): RespError {
   const refusal = tooLarge(`${commandBytesMax} bytes`)
   const name = words[0]?.toUpperCase() ?? ''

@@ -1,6 +1,6 @@
 /**
- * Replies, and their encoding. Keys, values and arguments are bytes. In this folder, they are strings with one character
- * for each byte, which compare and hash without a copy.
+ * Replies and their encoding. In the Redis adapter, keys, values and arguments are latin1 strings with one
+ * character per byte, which compare and hash without a copy.
  */
 
 export type RespVersion = 2 | 3
@@ -9,11 +9,14 @@ export class RespStatus {
   constructor(readonly text: string) {}
 }
 
-/** Also thrown. It is not an `Error`, because clients cause these as often as they like, and a stack trace is costly. */
+/**
+ * An error reply, which is also thrown. It does not extend `Error`, because stack traces are costly and
+ * clients can cause errors at will.
+ */
 export class RespError {
   /**
-   * @param text begins with a code. `ERR` is what a script sees, and a client gets `REFUSED` in its place.
-   * @param limit describes the limit that has caused it, for the log
+   * @param text begins with an error code. Scripts see `ERR`, which clients receive as `REFUSED`.
+   * @param limit describes the exceeded limit, for the log
    */
   constructor(
     readonly text: string,
@@ -21,24 +24,30 @@ export class RespError {
   ) {}
 }
 
-/** A command that Redis would perform and Lockkeeper does not. No script can catch it and continue as if it had a lock. */
+/**
+ * Refuses a command that Redis supports and Lockkeeper does not. Scripts can't catch it, so they can't
+ * continue as if they had a lock.
+ */
 export class UnsupportedError extends RespError {}
 
-/** Tells a library that a feature is absent. Only these errors reach a client as `ERR`, which libraries look for. */
+/**
+ * Tells a library that a feature is absent. Only these errors reach a client as `ERR`, which libraries look
+ * for.
+ */
 export class ProbeError extends RespError {}
 
-/** Several replies to one command that are not requested one by one: those of SUBSCRIBE. */
+/** Several push messages that answer one command, such as SUBSCRIBE. */
 export class RespPushes {
   constructor(readonly messages: readonly (readonly RespReply[])[]) {}
 }
 
-/** The fencing token of a key that the same script or transaction takes. It is drawn when that commits. */
+/** The fencing token of a key that the running script or transaction takes. It is assigned at the commit. */
 export class PendingToken {
-  /** It stays null if the key is removed or replaced before. */
+  /** Stays null if the key is removed or replaced before the commit. */
   value: number | null = null
 }
 
-/** In place of an array that does not exist, such as the replies of an EXEC that did nothing. */
+/** RESP's null array, such as the reply to an EXEC that did nothing. */
 export const NULL_ARRAY = Symbol('null array')
 export const OK = new RespStatus('OK')
 
@@ -72,29 +81,31 @@ export function encodeReply(reply: RespReply, version: RespVersion): string {
   return list(`*${reply.length}`, reply)
 }
 
-/** About the size of a reply to a command on keys, without encoding it. */
+/** Estimates the size of a key command's reply, without encoding it. */
 export function sizeOfReply(reply: RespReply): number {
   if (Array.isArray(reply)) return reply.reduce((sum: number, item) => sum + sizeOfReply(item), 4)
   if (reply instanceof RespStatus || reply instanceof RespError) return 4 + reply.text.length
   return typeof reply === 'string' ? 4 + reply.length : 4
 }
 
-/** phpredis returns `false` for `ERR`, which programs take for a lock that is taken, or ignore. It throws for our other codes. */
+/**
+ * Replaces `ERR` with `REFUSED`, so that phpredis throws. For `ERR` it returns `false`, which programs ignore
+ * or mistake for a busy lock.
+ */
 function sentText(error: RespError): string {
   return error instanceof ProbeError ? error.text : error.text.replace(/^ERR /, 'REFUSED ')
 }
 
-/** Errors quote what a client has sent. A line break in that would be read as a further reply. */
+/** Removes line breaks, because errors quote client input, and a break would start another reply. */
 function oneLine(text: string): string {
   return text.replace(/[\r\n]/g, ' ')
 }
 
-/** The UTF-8 of a text. */
+/** Encodes a text as UTF-8, with one character per byte. */
 export function bytesOfText(text: string): string {
   return Buffer.from(text).toString('latin1')
 }
 
-/** What a client has sent, short enough for an error. */
 export function quoted(bytes: string): string {
   return `'${bytes.slice(0, 128)}'`
 }
