@@ -1,7 +1,9 @@
 import type { Command } from '../machine/commands/command.js'
 import type { Node } from '../server/node.js'
 
-/** Keeps the node from raising the feature level above `levelMax`, as a member with an older release would. */
+/**
+ * Keeps the node from raising the feature level above `levelMax`, as a member with an older release would.
+ */
 export function limitLevel({ parts: { proposals, replica } }: Node, levelMax: number): void {
   const proposeOnce = proposals.proposeOnce.bind(proposals)
   const limited = (command: Command): Command[] => {

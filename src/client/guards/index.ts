@@ -1,4 +1,7 @@
-/** Guards make a resource refuse the late write of an earlier holder, or a duplicate request. See docs/use/fencing.md. */
+/**
+ * Guards make a resource refuse the late write of an earlier holder, or a duplicate request. See
+ * docs/use/fencing.md.
+ */
 export {
   type BullmqJob,
   type BullmqOptions,

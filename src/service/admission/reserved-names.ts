@@ -4,8 +4,8 @@ import { RefusalError } from '../../protocol/refusal.js'
 const RESERVED_SUFFIX = /#(?:running|settled|not-done-\d+|about-\d+-[^#]*)$/
 
 /**
- * Refuses a new claim on a name that the machine would read as part of another key's record: see `src/machine/once/released-keys.ts`.
- * A lock on `job#running` would make the outcome of `job` unknown.
+ * Refuses a new claim on a name that the machine would read as part of another key's record: see
+ * `src/machine/once/released-keys.ts`. A lock on `job#running` would make the outcome of `job` unknown.
  */
 export function reservedNameRefusal(command: Command): RefusalError | undefined {
   for (const name of newNamesOf(command)) {
