@@ -1,4 +1,4 @@
-"""The client of a Lockkeeper cluster. `lockkeeper.aio` has the same for asyncio.
+"""The client for a Lockkeeper cluster. `lockkeeper.aio` has the same API for asyncio.
 
 ```python
 with lockkeeper.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:

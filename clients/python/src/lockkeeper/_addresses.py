@@ -36,7 +36,7 @@ def parse_addresses(given: str | Iterable[str]) -> list[str]:
 
 def _problem_of(address: str) -> str | None:
     host, colon, port = address.rpartition(":")
-    if "://" in address:  # To drop "https" would send in the clear what the user expects to be encrypted.
+    if "://" in address:  # Ignoring "https" would send in plaintext what the user expects to be encrypted.
         return "has a scheme (leave it out: the argument tls turns TLS on)"
     if "/" in address or "@" in address:
         return "has a path or a user name"
@@ -50,11 +50,11 @@ def _problem_of(address: str) -> str | None:
 
 
 def resolve(address: str) -> tuple[str, list[tuple[str, int]]]:
-    """Blocks. Returns the name that the node's certificate must have, and where to connect."""
+    """Returns the name that the node's certificate must have, and the endpoints to connect to. Blocks on DNS."""
     if srv := _SRV.fullmatch(address):
         import dns.resolver
 
-        # Targets can be forged, so the certificate must have the domain that the user wrote.
+        # SRV targets can be forged, so the certificate must have the domain that the user wrote.
         name, endpoints = srv[2], []
         for record in dns.resolver.resolve(srv[1], "SRV", search=True):
             with suppress(socket.gaierror):
@@ -63,7 +63,7 @@ def resolve(address: str) -> tuple[str, list[tuple[str, int]]]:
         host, _, port = address.rpartition(":")
         name = host.strip("[]")
         endpoints = _endpoints(name, int(port))
-    # One frozen node behind a name must not get every attempt.
+    # Shuffle, so that one frozen node behind a DNS name does not get every attempt.
     random.SystemRandom().shuffle(endpoints)
     return name.rstrip("."), endpoints
 

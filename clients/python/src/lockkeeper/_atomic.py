@@ -1,7 +1,7 @@
-"""Keeps the locks and the keys of `once` that are used in a transaction of Django until that has ended.
+"""Keeps the locks and `once` keys used in a Django transaction until the transaction ends.
 
-Otherwise the next holder would read what was there before the commit, and overwrite it. The application's handle
-ends as usual, and only the release waits.
+Otherwise the next holder would read the data from before the commit, and overwrite it. The application's handle ends as
+usual; only the release is delayed.
 """
 
 import copy
@@ -25,7 +25,7 @@ from ._reports import quoted
 from ._snapshots import has_snapshot
 from ._writes import Writes, has_locked_rows, has_written
 
-# Neither the database nor the cluster sees a deadlock that includes a row or a key of `once`.
+# The limit in seconds for a wait that may be an undetectable deadlock with a row or a `once` key.
 _WAIT_MAX = 20
 _WHY_LIMITED = "inside a transaction, that limit ends a deadlock with a row or with a key of `once`"
 _REMEDY_FOR_LOCK = "give a timeout, or lock around `atomic`"
@@ -36,7 +36,7 @@ _by_connection: dict[object, Transaction] = {}
 
 
 class Transaction:
-    """Stands for the open transactions of one thread, and ends with the last of them."""
+    """Represents one thread's open transactions, and ends with the last of them."""
 
     def __init__(self) -> None:
         self.writers: list[Any] = []
@@ -46,7 +46,7 @@ class Transaction:
         self._locks = KeptLocks()
 
     def lock(self, core: Core, request: wire.AcquireRequest, max_hold: float) -> Claim:
-        """Asks only for the names that it does not keep, and upgrades those that it keeps as shared."""
+        """Takes a lock. Reuses the names that this transaction keeps, upgrading shared ones if necessary."""
         names, began = list(request.names), now()
         use = Use(request.owner, request.mode == wire.CLAIM_MODE_SHARED, request.min_hold_ms / 1000)
         own = {name: kept for name in names if (kept := self._locks.get(core, name)) and _is_reusable(kept, request)}
@@ -72,7 +72,7 @@ class Transaction:
         return claim
 
     def lock_any(self, core: Core, request: wire.AcquireAnyRequest, max_hold: float) -> list[Claim]:
-        """A name that it keeps counts as free once the program has released it."""
+        """Locks the first free names. A kept name counts as free once the program has released it."""
         claims: list[Claim] = []
         try:
             for is_kept, group in itertools.groupby(request.names, lambda name: bool(self._locks.get(core, name))):
@@ -88,21 +88,21 @@ class Transaction:
         return claims
 
     def keep(self, core: Core, claim: Claim) -> None:
-        """Without `atomic`, nothing says that a commit will come, unless the transaction has written."""
+        """Keeps the claim until the transaction ends. Outside `atomic`, only a transaction that has written counts."""
         new = (each for each in self.writers if each not in self._open)
         self._watch([each for each in new if each.in_atomic_block or is_in_signal_handler() or has_written(each)])
         if self._open:
             self._locks.keep(core, claim)
 
     def keep_result(self, turn: Turn, claim: Claim, result: Result, writes: Writes) -> bool:
-        """Returns False if no write of the work waits for a commit."""
+        """Holds back the result until the commit. Returns False if the work has no uncommitted writes."""
         if connections := [each for each in self.writers if writes.are_pending_in(each)]:
             self._watch(connections)
             self.results.add(turn, claim, result, connections)
         return bool(connections)
 
     def wait[T](self, request: wire.AcquireRequest, block: Callable[[], T]) -> T:
-        """Limits a wait during which others may wait for this transaction."""
+        """Calls `block`, and limits its wait if others may be waiting for this transaction."""
         if _is_limited(request) or not self._may_block_others(request):
             return block()
         request.wait_ms = _WAIT_MAX * 1000
@@ -140,7 +140,7 @@ class Transaction:
         return claims
 
     def _upgrade(self, core: Core, shared: Claim, request: wire.AcquireRequest) -> None:
-        """Of two transactions that upgrade, one must free its shared claim, and then queue like any other."""
+        """Upgrades a shared claim. If another holder is upgrading too, releases the claim so that the caller queues."""
         request.upgrade_token, request.reentrant, was_closed = shared.token, False, core.is_closed
         try:
             exclusive = self.wait(request, core.hold(request).block)
@@ -150,7 +150,7 @@ class Transaction:
                 self._locks.drop(core, shared)
                 Job(lambda: shared.confirm(shared.release_soon()), fallback=ignore).block()
                 return
-            if not (code or was_closed):  # If the upgrade was granted, its withdrawal frees the names.
+            if not (code or was_closed):  # An interrupted upgrade may have freed the names.
                 self._locks.give_up(shared, "its upgrade was interrupted")
             raise
         self._locks.drop(core, shared)
@@ -193,10 +193,10 @@ class Transaction:
 
 
 def _is_reusable(kept: KeptName, request: wire.AcquireRequest) -> bool:
-    """A name that the program still holds is reused only where the cluster would grant it too."""
+    """True if the request may reuse the kept name, which requires that no open handle conflicts with it."""
     if request.mode == wire.CLAIM_MODE_SHARED and all(use.is_shared for use in kept.users().values()):
         return True
-    if kept.is_shared:  # An upgrade would end every handle of the claim.
+    if kept.is_shared:
         return all(each.has_ended for each in kept.claim.hold.claims.copy()) if kept.claim.hold else not kept.users()
     return all(request.reentrant and use.owner == request.owner for use in kept.users().values())
 
@@ -209,7 +209,6 @@ def _await_min_hold(own: dict[str, KeptName], request: wire.AcquireRequest) -> N
 
 
 def _for(request: wire.AcquireRequest, names: list[str] | tuple[str, ...], began: float) -> wire.AcquireRequest:
-    """Returns the request for one step of a call, with what is left of its timeout."""
     step = copy.copy(request)
     step.names[:] = names
     if step.wait_ms:
@@ -222,7 +221,6 @@ def _is_limited(request: wire.AcquireRequest) -> bool:
 
 
 def _end_handle(claim: Claim) -> None:
-    """Releases a grant that the program does not get."""
     claim.end("released", "it was released", keeps_name=claim.is_kept)
     claim.is_released = True
     call_soon(claim.release_soon)
@@ -239,7 +237,9 @@ def current() -> Transaction | None:
 
 
 def _may_write(connection: Any) -> bool:
-    """A signal handler may have interrupted the driver, so it sends no query."""
+    """True unless the transaction is read-only. Sends no query in a signal handler, which may have interrupted the
+    driver.
+    """
     if _django.state(connection) != _django.IN_TRANSACTION or is_in_signal_handler():
         return True
     try:
@@ -249,5 +249,5 @@ def _may_write(connection: Any) -> bool:
 
 
 def limited[T](request: wire.AcquireRequest, block: Callable[[], T]) -> T:
-    """Waits for something that no transaction keeps."""
+    """Calls `block` for a claim that no transaction keeps, and limits a wait that could deadlock."""
     return transaction.wait(request, block) if _by_connection and (transaction := current()) else block()

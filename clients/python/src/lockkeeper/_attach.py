@@ -1,4 +1,4 @@
-"""Keeps a session attached to a node that works, by preference the leader."""
+"""Keeps a session attached to a working node, preferably the leader."""
 
 import asyncio
 import logging
@@ -45,10 +45,10 @@ async def stay_attached(session: Attachable) -> None:
 
 
 class _Search:
-    """Has the attempts to resume a session. The first welcome ends the others.
+    """Runs the attempts to resume a session. The first welcome cancels the other attempts.
 
-    While the session has no link, one late hello stays open for half of the TTL, because on slow disks its welcome
-    comes before that of any later one. If that hello fails, nothing follows.
+    While the session has no link, one timed-out hello stays open for half the TTL, because on slow disks its welcome
+    arrives before that of any retry. Its failure is ignored.
     """
 
     def __init__(self, session: Attachable) -> None:
@@ -89,7 +89,7 @@ class _Search:
 
 
 async def _open(session: Attachable) -> None:
-    """An attempt that has timed out goes on next to the later ones, because on slow disks its welcome comes first."""
+    """Opens the session. A timed-out attempt keeps running, because on slow disks its welcome arrives first."""
     running: set[asyncio.Task[LockkeeperError | None]] = set()
     attempts, was_token_refused = 0, False
     try:
@@ -103,7 +103,7 @@ async def _open(session: Attachable) -> None:
                 session.route.problems[address] = f"no reply within {timeout:g} s"
             for error in filter(None, (task.result() for task in ended)):
                 if error.code == "UNAUTHENTICATED" and not was_token_refused:
-                    was_token_refused = True  # The token may just have been replaced.
+                    was_token_refused = True  # Retry once, as the token may just have been replaced.
                 elif error.code and error.code not in TRANSIENT:
                     session.finish(error)
             await asyncio.sleep(backoff(attempts))
@@ -114,13 +114,13 @@ async def _open(session: Attachable) -> None:
 
 
 def _timeout(session: Attachable, attempts: int) -> float:
-    """Several nodes can be tried within the TTL. The timeout grows in case all of them are slow."""
+    """Returns a timeout short enough to try several nodes within the TTL. It grows in case all nodes are slow."""
     settings = session.settings
     return min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2) * 2.0 ** min(attempts // 3, 2)
 
 
 async def _noted(session: Attachable, address: str, attempt: Callable[[], Awaitable[None]]) -> LockkeeperError | None:
-    """Records why an attempt has failed. Returns that error, unless it has ended the session."""
+    """Runs an attempt and records its failure. Returns the error, unless the error has ended the session."""
     try:
         await attempt()
     except LockkeeperError as error:
@@ -146,7 +146,7 @@ async def _attach(
     *,
     is_for_leader: bool = False,
 ) -> None:
-    """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
+    """Moves the session to this node. The old link stays in use until the welcome arrives."""
     is_opening = not session.is_open
     try:
         sent_at = now()
@@ -157,7 +157,7 @@ async def _attach(
                 return
             session.open(first.welcome, sent_at)
         session.lease.renewed(sent_at)
-        # If the old node has replied after all, a move would only make a slow cluster slower.
+        # Stay if the old node has recovered, because moving would only slow down a busy cluster.
         if not session.is_over() and (is_for_leader or session.needs_node()):
             session.use(Link(call, address, first.welcome.node_id, now()), first)
     finally:
@@ -168,7 +168,7 @@ async def _attach(
 async def _greet(
     session: Attachable, address: str, connection: Connection, timeout: float
 ) -> tuple[Call, wire.AttachResponse]:
-    """Returns the stream and its first response, which has the welcome of a cluster that may answer here."""
+    """Sends the hello, checks the cluster's identity, and returns the stream and its first response."""
     expected, hello = session.route.expected_at(address), session.hello()
     hello.cluster_id = hello.cluster_id or expected.id
     call = connection.open("Attach", wire.AttachRequest(hello=hello))

@@ -1,7 +1,7 @@
-"""One thread runs the sessions of a process, so that a blocked event loop or a busy thread can't stop renewals.
+"""One thread runs all sessions of a process, so that a blocked event loop or a busy thread can't stop renewals.
 
-Finalizers and signal handlers call us at any point of any thread, this one included. So the thread shares no mutex
-with its callers, and a caller waits only while the thread shows that it runs.
+Finalizers and signal handlers may call the client at any point in any thread, including this one. So the thread shares
+no mutex with its callers, and a caller waits only while the thread makes progress.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
 
-# Callers count probes instead of time, because a freeze of the whole process is not a stall of the thread.
+# A stall is detected by counting probes, not time, so that a freeze of the whole process is not mistaken for one.
 _PROBES_MAX = 8
 _PROBE_INTERVAL = 0.5
 _PROBE_INTERVAL_MAX = 4
@@ -29,7 +29,7 @@ _PAUSE_AFTER_FAILURE = 0.05
 
 
 class StalledError(UnavailableError):
-    """The background thread does not run now, but it may later."""
+    """The background thread is not running, but may resume later."""
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -66,7 +66,7 @@ class Worker:
     def _run(self) -> None:
         self.thread_id = thread_id()
         with closing(self._loop):
-            while not self._is_stopped:  # A failure stops the loop too, even in the turn of a recovery.
+            while not self._is_stopped:  # A failure also stops the loop, which must then restart.
                 try:
                     if self._failure:
                         unpatched(time.__name__, "sleep")(_PAUSE_AFTER_FAILURE)
@@ -76,7 +76,7 @@ class Worker:
                     self._failure = error
 
     def _handle_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        if self._pid != os.getpid():  # A forked child finalizes the pending tasks of its parent.
+        if self._pid != os.getpid():  # Ignore a forked child's finalization of its parent's tasks.
             return
         error = context.get("exception")
         if isinstance(error, MemoryError) or (error and ("handle" in context or "task" in context)):
@@ -86,9 +86,9 @@ class Worker:
             write_soon(lambda: loop.default_exception_handler(context))
 
     def _recover(self) -> None:
-        """Ends all sessions, because the step that has failed may have been a renewal, a grant or a release.
+        """Ends all sessions, because the failed step may have been a renewal, a grant or a release.
 
-        If this fails too, as it may while memory is short, it is repeated.
+        This is retried if it fails, as it may while memory is short.
         """
         if not self._failure:
             return
@@ -101,7 +101,7 @@ class Worker:
         self.failures += 1
 
 
-# The key is the process id, because not every fork runs hooks. A child must not finalize the worker of its parent.
+# Workers by process id, because not every fork runs hooks, and a child must not finalize its parent's worker.
 _workers: dict[int, Worker] = {}
 
 
@@ -130,15 +130,15 @@ def _fail(error: UnavailableError) -> NoReturn:
 
 
 def ignore(_: UnavailableError) -> None:
-    """Is the `fallback` of a job that goes on without its caller."""
+    """The `fallback` for a job that continues without its caller."""
 
 
 class Job[T]:
     """Work for the background thread, whose result either reaches the caller or is undone.
 
-    `start` is called in that thread, even if the caller leaves at once. When the caller leaves, its coroutine or
-    future is cancelled; if that has already ended, `undo` gets its result. A caller that can't wait for the
-    thread leaves too, with what `fallback` returns or raises.
+    `start` runs in that thread, even if the caller leaves at once. When the caller leaves, the coroutine or future from
+    `start` is cancelled, or, if it has already finished, `undo` gets its result. If the thread is unavailable, the
+    caller leaves with what `fallback` returns or raises.
     """
 
     def __init__(
@@ -155,7 +155,7 @@ class Job[T]:
         self._problem: UnavailableError | None = None
 
     def block(self) -> T:
-        if sys.is_finalizing():  # Not even a wakeup can be created then.
+        if sys.is_finalizing():  # A Wakeup can't be created during finalization.
             return self._fallback(UnavailableError("the interpreter is exiting"))
         wakeup = Wakeup()
         try:
@@ -177,7 +177,7 @@ class Job[T]:
             raise
 
     async def clean_up(self, error: BaseException | None) -> None:
-        """Waits, unless `error` closes the calling coroutine, which must not be suspended then."""
+        """Waits for the job. If `error` is GeneratorExit, only starts it, because the caller must not suspend."""
         if isinstance(error, GeneratorExit):
             self.detach()
         else:
@@ -187,7 +187,7 @@ class Job[T]:
         call_soon(lambda: self._begin(lambda: None))
 
     def _waits(self, notify: Callable[[], None]) -> Iterator[float]:
-        """Starts the job, and yields how long to wait for `notify` until there is a result or a problem."""
+        """Starts the job, and yields timeouts to wait for `notify`, until the job finishes or the thread stalls."""
         try:
             self._worker = thread = worker()
             note_main_hub()
@@ -238,7 +238,7 @@ class Job[T]:
 
 
 def change(start: Callable[[], Coroutine[Any, Any, None]]) -> Job[None]:
-    """Returns a job whose request cannot be undone, so that its outcome is unknown if this thread stalls."""
+    """Returns a job that cannot be undone, so its outcome is unknown if the background thread stalls."""
 
     def unknown(error: UnavailableError) -> NoReturn:
         raise UnavailableError(str(error), outcome="unknown")

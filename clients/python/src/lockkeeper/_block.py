@@ -3,7 +3,7 @@ from typing import Any
 
 
 class AsyncBlock:
-    """Cancels the task of an `async with` block, and tells that cancellation from all others."""
+    """Cancels the task of an `async with` block, and recognizes that cancellation afterwards."""
 
     def __init__(self) -> None:
         self._task = asyncio.current_task()
@@ -29,7 +29,7 @@ class AsyncBlock:
         others = _cancellations(task)
         if not isinstance(error, asyncio.CancelledError) or others > self._before_ours:
             return False
-        # Code that has swallowed an earlier cancellation leaves the count raised.
+        # The count stays raised if an earlier cancellation was swallowed, so also check the message.
         is_first = error.args == (self._message,) and not isinstance(error.__context__, asyncio.CancelledError)
         return others <= self._at_entry or is_first
 

@@ -47,14 +47,14 @@ def connect(
     Args:
         addresses: host:port of some nodes. The default is LOCKKEEPER_ADDRESSES, or the nodes of `lockkeeper dev`.
         ttl: How long the session and its locks survive without a renewal.
-        connect_timeout: Limits the opening of a session, and calls that wait in no queue.
-        tls: A directory with ca.crt, tls.crt and tls.key, which are read for each connection. With a token,
-            ca.crt is enough. The default is LOCKKEEPER_TLS, or no TLS.
-        token: A bearer token, or a function that another thread calls for each connection. The default reads the
-            file LOCKKEEPER_AUTH_TOKEN_FILE, or takes LOCKKEEPER_AUTH_TOKEN.
-        label: Shows operators which client this is. The default has the program, the host and the process id.
-        pause_for_renewals: After a long C call has delayed a renewal, the client pauses the main thread, and a
-            thread that checks a lock, for up to half a second. With False, a series of such calls can lose the locks.
+        connect_timeout: The limit for opening a session, and for calls that do not queue.
+        tls: A directory with ca.crt, tls.crt and tls.key, which are read for each connection. With a token, ca.crt is
+            enough. The default is LOCKKEEPER_TLS, or no TLS.
+        token: A bearer token, or a function that another thread calls for each connection. The default comes from the
+            file LOCKKEEPER_AUTH_TOKEN_FILE, or from LOCKKEEPER_AUTH_TOKEN.
+        label: Identifies this client to operators. The default has the program, host and process id.
+        pause_for_renewals: After a long C call has delayed a renewal, the client pauses the main thread, and any thread
+            that checks a lock, for up to half a second. With False, a series of such calls can lose the locks.
         lazy: Returns at once, so that a program can start while the cluster is down. The first call connects.
     """
     core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
@@ -69,15 +69,15 @@ def connect(
 
 
 def _is_uwsgi_master() -> bool:
-    """It forks without taking the GIL, so a worker would hang if our thread held the GIL at that moment."""
+    """The uWSGI master forks without taking the GIL, so it must not start our thread, or a worker could hang."""
     worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
     return worker_id is not None and worker_id() == 0
 
 
 class Keeper:
-    """Has a session, renews it, and moves it to another node if one fails. All threads can share one keeper.
+    """Keeps a session renewed, and moves it to another node if one fails. All threads can share one keeper.
 
-    If the session is lost, so are its locks, and the next call opens a new one. So does a call in a forked child.
+    If the session is lost, so are its locks, and the next call opens a new session. A forked child also opens its own.
     """
 
     def __init__(self, core: Core) -> None:
@@ -98,24 +98,24 @@ class Keeper:
         reentrant: bool = False,
         priority: int = 0,
     ) -> Lock:
-        """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
+        """Waits for one name, or for several at once. After an exception, nothing is held or queued.
 
-        A lock that is taken or released inside a transaction of Django keeps its names until that has ended.
+        A lock that is taken or released inside a Django transaction keeps its names until the transaction ends.
 
         Args:
-            timeout: When to raise `LockTimeoutError`. Without `reentrant`, a holder would wait for itself.
+            timeout: How long to wait before raising `LockTimeoutError`. Without `reentrant`, a holder waits for itself.
             shared: Lets other shared holders have the lock at the same time, as readers do.
             lock_delay: Keeps everybody out for this long if this holder is lost.
-            label: Shows operators what the lock is needed for.
+            label: Shows operators what the lock is for.
             min_hold: Keeps everybody out until this long after the grant, even if the lock is released earlier.
-            wait_for_release: With False, a `with` block ends when the release is queued, and reports only a loss that
-                is known by then. The keeper repeats the release until it is answered. `release()` is not affected.
+            wait_for_release: With False, a `with` block ends once the release is queued, and reports only a loss that
+                is known by then. The keeper retries the release in the background. `release()` is not affected.
             max_hold: The lock is lost, with `MaxHoldError`, this long after the grant or the last `report_progress()`.
-                The name is freed for others after the lock delay.
+                The name is freed after the lock delay.
             owner: Names the task that the lock is for. If that task would wait for itself, directly or through other
                 owners, the call is refused with the code "DEADLOCK".
-            reentrant: Grants the lock at once, with the same token, if `owner` holds it already. Release each `Lock`.
-            priority: Passes waiters with a lower one. It is from 0 to 255.
+            reentrant: Grants the lock at once, with the same token, if `owner` already holds it. Release each `Lock`.
+            priority: From 0 to 255. Higher priorities are granted first.
         """
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
         request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
@@ -140,7 +140,7 @@ class Keeper:
         reentrant: bool = False,
         priority: int = 0,
     ) -> Lock | None:
-        """Returns None instead of waiting."""
+        """Like `lock`, but returns None instead of waiting."""
         try:
             return self.lock(
                 names,
@@ -169,9 +169,9 @@ class Keeper:
         max_hold: Duration | None = None,
         owner: str = "",
     ) -> builtins.list[Lock]:
-        """Locks the first `count` of up to 128 names that are free now, each with a `Lock` of its own.
+        """Locks the first `count` free names out of up to 128, and returns a `Lock` for each.
 
-        It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
+        The list is shorter if fewer are free. The call never queues, and never overtakes a waiter.
         """
         request, limit = any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
         if transaction := _atomic.current():
@@ -181,13 +181,13 @@ class Keeper:
         return [Lock(claim, wait_for_release, core=self._core) for claim in claims]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
-        """All users of a semaphore must give the same capacity, unless it was resized."""
+        """Returns a semaphore. All its users must give the same capacity, unless it was resized."""
         return Semaphore(self._core, checked_name(name), capacity)
 
     def resize(self, name: str, capacity: int) -> None:
-        """Sets the capacity of a semaphore, which may be in use. It needs the permission `force`.
+        """Sets the capacity of a semaphore, even one in use. Requires the permission `force`.
 
-        From now on it replaces the capacity that programs give. Holders keep their permits.
+        The new capacity overrides the one that programs give. Holders keep their permits.
         """
         self._core.resize(resize_request(name, capacity)).block()
 
@@ -200,12 +200,14 @@ class Keeper:
         return name_info(self._core, checked_name(name)).block()
 
     def list(self, prefix: str = "") -> Generator[NameInfo]:
-        """Yields the names in use that begin with `prefix`, in order. It reads them in pages."""
+        """Yields the names in use that begin with `prefix`, in order. They are read in pages."""
         for page in pages(self._core, checked_name(prefix)):
             yield from page.block()
 
     def watch(self, name: str) -> Generator[WatchEvent]:
-        """Yields the state of a name, and then each change. If an outage may hide some, the state comes again."""
+        """Yields the state of a name, then each change. If an outage may have hidden changes, yields the state
+        again.
+        """
         with closing(NameWatch(self._core, checked_name(name))) as watch:
             while True:
                 yield from watch.next().block()
@@ -229,22 +231,23 @@ class Keeper:
         codec: Codec | None = None,
         max_hold: Duration | None = None,
     ) -> Any:
-        """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
+        """Runs `work` unless it has been done for this key. All callers get its result, stored as JSON of at most 16
+        KiB.
 
-        Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or this caller is
-        lost or closed, others get `NoResultError`. If the work writes in a transaction of Django, or calls its
-        `on_commit`, its result is stored after the commit, and a rollback counts as a failure of the work.
+        Work that has begun runs again only if it raised `NotDoneError`. After any other failure, or if this caller is
+        lost or closed, other callers get `NoResultError`. If the work writes in a Django transaction or calls
+        `on_commit`, the result is stored after the commit, and a rollback counts as a failure.
 
         Args:
             ttl: How long the result is stored, up to 31 days.
-            fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
+            fingerprint: Identifies the work. The call is refused while the key is in use with another fingerprint.
             timeout: How long to wait for another caller that runs the work.
-            lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
-            strict: With False, the next caller repeats work whose caller was lost or that has failed, unless its
-                exception is or wraps a `LockkeeperError` whose outcome is "done" or "unknown".
-            codec: Converts a result that JSON does not have, such as a `Decimal`.
-            max_hold: Limits the work as it limits a lock. At the limit, a strict key becomes unknown, and any other
-                may be run by the next caller. Work that returns later still stores its result, as after any loss.
+            lock_delay: How long nobody takes over if this caller is lost. The default is the session's TTL.
+            strict: With False, the next caller repeats work that failed or whose caller was lost, unless the exception
+                is or wraps a `LockkeeperError` whose outcome is "done" or "unknown".
+            codec: Converts a result that JSON cannot represent, such as a `Decimal`.
+            max_hold: Limits the work, as for a lock. At the limit, a strict key becomes unknown, and any other key goes
+                to the next caller. Work that returns later still stores its result, as after any loss.
         """
         assert_blocking_function(work)
         turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, strict, codec, max_hold)
@@ -259,7 +262,7 @@ class Keeper:
         try:
             with writes.noticing():
                 result = turn.result_of(claim, run_work(work, Lock(claim)))
-            transaction = _atomic.current()  # Without autocommit, the work may have begun or ended one.
+            transaction = _atomic.current()  # Without autocommit, the work may have begun or ended a transaction.
             is_pending = transaction is not None and transaction.keep_result(turn, claim, result, writes)
         except BaseException as error:
             turn.fail(claim, error).block()
@@ -285,20 +288,20 @@ class Keeper:
         on_error: Callable[[Exception], object] | None = None,
         stop: Event | None = None,
     ) -> None:
-        """Calls `work` on one of all hosts with this schedule, at each time of `cron` or once per period.
+        """Calls `work` on one of the hosts that share this schedule, at each `cron` time or once per period.
 
-        This goes on through outages and failed runs. It raises `InvalidError` for invalid options, and `ClosedError`
-        once the keeper is closed and the run in progress has ended.
+        The call continues through outages and failed runs. It raises `InvalidError` for invalid options, and
+        `ClosedError` once the keeper is closed and the run in progress has ended.
 
         Args:
-            cron: Five fields, or six that begin with the second. `time_zone` is a place, and UTC by default.
-            every: Instead of `cron`, the time from the start of one run to that of the next.
-            at_most: After this time a run has failed and its lock is lost, so that another host may run.
-            at_least: No run begins within this time of the start of another.
-            when_late: With "queue", a run that cannot begin at its time waits. Otherwise it is skipped.
-            strict: With False, another host repeats a run that a crash, a lost session or a shutdown has interrupted.
-            on_error: Gets the errors of runs and outages, and the reason for each run that is skipped, held up or
-                interrupted. By default they are logged. An exception that it raises ends the schedule.
+            cron: Five fields, or six with seconds first. `time_zone` names the zone, UTC by default.
+            every: Instead of `cron`, the time between the starts of two runs.
+            at_most: After this time a run fails and loses its lock, so that another host may run.
+            at_least: The minimum time between the starts of two runs.
+            when_late: With "queue", a run that cannot begin on time waits. Otherwise it is skipped.
+            strict: With False, another host repeats a run interrupted by a crash, a lost session or a shutdown.
+            on_error: Gets the errors of runs and outages, and the reason for each skipped, blocked or interrupted run.
+                By default they are logged. If it raises, the schedule ends.
             stop: Once this event is set, no further run begins, and the call returns after the run in progress.
         """
         request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
@@ -330,11 +333,12 @@ class Keeper:
                     on_error(each)
 
     def close(self) -> None:
-        """Tells all holders, and ends all waits and memberships. It frees nothing else that is not released.
+        """Notifies all holders, and ends all waits and memberships. Other unreleased names stay held.
 
-        This waits for the releases for up to two seconds, and as long for the cluster. After that, the keeper renews
-        its session while a block, a transaction or the work of `once`, `lead` or `schedule` runs, and for up to five
-        minutes for any other `Lock`. A normal exit frees everything, unless another thread of the program still lives.
+        It waits up to two seconds for the releases, and two more for the cluster. After that, the keeper renews its
+        session while a block, a transaction or the work of `once`, `lead` or `schedule` runs, and for up to five
+        minutes for any other `Lock`. A normal exit frees everything, unless another thread of the program is still
+        alive.
         """
         self._core.close().block()
 

@@ -1,5 +1,3 @@
-"""Tells which part of the program is calling."""
-
 import asyncio
 import inspect
 import itertools
@@ -18,7 +16,7 @@ def caller() -> object:
 
 
 def is_task_of_release() -> bool:
-    """True in a task that consists of `lock.release()` alone, as `wait_for` and `shield` make one."""
+    """True in a task that only runs `lock.release()`, such as one created by `wait_for` or `shield`."""
     task = caller()
     return isinstance(task, asyncio.Task) and getattr(task.get_coro(), "__qualname__", "") == "Lock.release"
 
@@ -32,7 +30,7 @@ def is_from_signal_handler(error: BaseException) -> bool:
 
 
 def _has_signal_handler(stack: Iterable[tuple[FrameType, int]]) -> bool:
-    """A signal handler has the frame that it interrupts among its arguments."""
+    """Recognizes a signal handler by its arguments, which include the frame that it interrupted."""
     for (outer, _), (inner, _) in itertools.pairwise(stack):
         names, rest, _, values = inspect.getargvalues(inner)
         more = values.get(rest or "")

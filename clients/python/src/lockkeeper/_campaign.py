@@ -12,7 +12,7 @@ from ._waiting import backoff
 
 
 class Campaign:
-    """What `lead` and `stay` do between their terms."""
+    """Wins each term for `lead` and `stay`, and reports losses between terms."""
 
     def __init__(self, core: Core, request: wire.AcquireRequest, max_hold: float) -> None:
         self._core, self._request, self._max_hold = core, request, max_hold
@@ -24,7 +24,7 @@ class Campaign:
         self._losses = itertools.count()
 
     def win(self) -> Job[Claim]:
-        """Continues through outages of any length."""
+        """Returns a job that acquires the claim, and retries through outages of any length."""
         return Job(self._win, Claim.release_soon)
 
     def stalled(self, error: StalledError) -> None:
@@ -32,7 +32,7 @@ class Campaign:
             report(self._keeps_failing(error))
 
     def lost(self, term: Claim, error: BaseException | None) -> float:
-        """Gets what the work has raised, and returns how long to pause."""
+        """Logs a lost term and the work's error, and returns the seconds to pause."""
         if error is None or isinstance(error, LockLostError):
             log.warning("%s %r: %r", self._again, self._name, error or term.loss())
         else:

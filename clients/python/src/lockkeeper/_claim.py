@@ -37,7 +37,7 @@ class ClaimSession(SessionView, Protocol):
 
 
 class Claim:
-    """Something that a session holds. Any thread may read it and end it. Only the background thread releases it."""
+    """A grant that a session holds. Any thread may read or end it, but only the background thread releases it."""
 
     def __init__(
         self,
@@ -53,31 +53,33 @@ class Claim:
         self.permit_numbers = tuple(grant.permit_numbers)
         self.due_ms = grant.due_ms
         self.kind = (wire.CLAIM_MODE_EXCLUSIVE, 0)
-        """The mode and the capacity."""
+        """The claim's mode and semaphore capacity."""
         self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
         self.min_hold = wanted.min_hold_ms / 1000
         self.free_at = 0.0
-        """The end of a later minimum hold, which the cluster learns only from the release."""
+        """The end of a minimum hold requested after the grant. The release sends the remainder as a cooldown."""
         self.hold: Hold | None = None
         self.max_hold = max_hold
         self.granted_at = self._progress_at = now()
         self.lock: weakref.ref[object] | None = None
-        """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
+        """The application's handle. The session polls this reference, because a finalizer would swallow
+        KeyboardInterrupt.
+        """
         self.is_working = False
-        """True from the beginning of the work of `once` or `schedule` until its outcome is sent."""
+        """True from the start of the work of `once` or `schedule` until its outcome is sent."""
         self.is_released = False
         """True once the program has released the handle, or its work has ended. The name may still be kept."""
         self.kept_for: set[object] = set()
-        """Has the transactions that keep the name, and the handles that have outlasted those and rely on it."""
+        """What keeps the name held: transactions, and handles that outlived them and rely on this claim."""
         self.relies_on: list[Claim] = []
         self.release: Request | None = None
         self.release_note: str | None = None
         self.is_in_block = False
         self.listening: object = None
-        """The task or thread that has called `on_lost`."""
+        """The task or thread that last called `on_lost`."""
         self.wakeups: set[Callable[[], None]] = set()
-        """These are called after each change, in any thread. They must not block."""
-        self._ends: list[_End] = []  # The first one counts, which needs no mutex.
+        """Callbacks that run after each change, in any thread. They must not block."""
+        self._ends: list[_End] = []  # The first entry decides the state, so no mutex is needed.
         self._block_owner: object = None
         self._pid = os.getpid()
 
@@ -112,12 +114,12 @@ class Claim:
 
     @property
     def has_name(self) -> bool:
-        """Asks the clock. It stays True after the end of the handle for as long as the name is kept."""
+        """True while the name is held, even if the handle has ended."""
         return self.state != "lost" and self._has_name
 
     @property
     def is_taken_away(self) -> bool:
-        """True if the claim has ended, and its holder has not caused that."""
+        """True if the claim ended other than by its holder's own action."""
         return self.state == "lost" or any(end.is_unexpected for end in self._ends[:1])
 
     @property
@@ -131,7 +133,7 @@ class Claim:
             claim._progress_at = now()
 
     def changes_at(self) -> float:
-        """Returns when time alone changes the state next, which is never once the claim has ended."""
+        """Returns the next time at which the state changes by itself, or infinity if the claim has ended."""
         lease = self.session.lease
         at = {"held": lease.unsure_at, "unsure": lease.deadline}.get(self.state, math.inf)
         return min(at, self.hold.limit_at()) if self.hold and at < math.inf else at
@@ -155,9 +157,9 @@ class Claim:
             raise self.loss()
 
     def assert_name_kept(self, outcome: Outcome) -> None:
-        """Raises if the name was lost after the handle had ended, so that the application can't know of it."""
+        """Raises if the name was lost after its handle ended, which the application can't otherwise notice."""
         if any(end.keeps_name for end in self._ends) and not self.is_inherited:
-            self.end("released", "it was released", keeps_name=True)  # This asks the clock.
+            self.end("released", "it was released", keeps_name=True)
             if self.state == "lost":
                 raise self.loss(outcome)
 
@@ -216,7 +218,6 @@ class Claim:
             self._watch_work()
 
     def _watch_work(self) -> None:
-        """Warns if the work has not ended one TTL after the loss."""
         if not self.has_work:
             return
         lost_at, reason = now(), self._end().reason
@@ -229,7 +230,9 @@ class Claim:
         call_soon(lambda: asyncio.get_running_loop().call_later(self.session.settings.ttl, check))
 
     def report_if_dropped(self) -> None:
-        """Spares a member, which keeps nobody out, and a program that holds the lock through its listeners."""
+        """Warns if the handle was garbage collected while held, except for members, `once` keys and locks with
+        listeners.
+        """
         if self.lock is None or self.lock() is not None:
             return
         self.lock = None
@@ -238,7 +241,7 @@ class Claim:
             report_leak(f"{dropped}; the lock stays held until the session ends")
 
     def warn_of_release_by_other_task(self) -> None:
-        """A task inherits the context of a block, and asyncio does not show whether that block awaits it."""
+        """Only warns, because asyncio does not show whether the block is awaiting the releasing task."""
         task = caller()
         if isinstance(task, asyncio.Task) and task is not self._block_owner and not is_task_of_release():
             message = "the block of %r goes on without its lock, which a task of that block has released"
@@ -293,7 +296,7 @@ class Claim:
             return
         if outcome.code == "NOT_HELD":
             self._correct_to_lost(str(outcome))
-        elif cooldown_ms:  # The cluster has refused the cooldown, so the claim itself keeps others out for that time.
+        elif cooldown_ms:  # The cooldown was refused, so hold the claim for that long instead.
             asyncio.get_running_loop().call_later(cooldown_ms / 1000, self._release_without_cooldown)
 
     def _release_without_cooldown(self) -> None:
@@ -301,7 +304,7 @@ class Claim:
             self.release_with(wire.ReleaseRequest())
 
     def _correct_to_lost(self, reason: str) -> None:
-        """The cluster has ended the claim before any release arrived."""
+        """Marks the claim as lost, even if it was released here, because the cluster ended it first."""
         self.session.forget(self)
         was_held = self._has_name
         self._ends.insert(0, _End("lost", reason))
@@ -315,18 +318,19 @@ class Claim:
 
 
 class Hold:
-    """What the claims of one token share. Only a claim with an owner, a maximum hold or a share has one."""
+    """The state shared by all claims with one token. A plain claim, with no owner, maximum hold or reuse, has none."""
 
     def __init__(self, first: Claim, on_overdue: Callable[[Hold], None]) -> None:
         self._on_overdue = on_overdue
         self.session, self.token, self.names = first.session, first.token, first.names
         self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
         self.claims: set[Claim] = set()
-        """The background thread has not released these, and no other thread reads them."""
+        """The unreleased claims. Only the background thread reads this set."""
         self.limited: tuple[Claim, ...] = ()
-        """Has the claims with a maximum hold."""
         self.shares = 0
-        """This many of the claims are unknown to the cluster, so as many releases are not sent."""
+        """The number of extra claims created locally. The cluster does not know them, so their releases are not
+        sent.
+        """
         self.overdue = ""
         """The reason for the loss, once a limit has passed."""
         self.was_idle = False
@@ -348,7 +352,7 @@ class Hold:
         return min((claim.limit_at for claim in self.limited), default=math.inf)
 
     def is_overdue(self) -> bool:
-        """Asks the clock, because a timer may be late. Any thread may call this."""
+        """True once a maximum hold has passed. Reads the clock, because timers may be late. Any thread may call it."""
         for claim in self.limited:
             if not self.overdue and now() >= claim.limit_at and self.session.lease.state() != "lost":
                 self.overdue = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
@@ -356,7 +360,7 @@ class Hold:
         return bool(self.overdue)
 
     def changes(self) -> list[Request]:
-        """Returns the unanswered requests that may change how often the claim is held."""
+        """Returns the unanswered releases and reentrant acquires of this claim."""
         requests, names = self.session.requests, set(self.names)
         entries = (each for name in names for each in requests.about((self.owner, name)))
         return [

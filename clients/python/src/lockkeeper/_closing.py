@@ -1,4 +1,4 @@
-"""Closes a session, and frees no lock, permit or leadership that the program has not released."""
+"""Closes a session without freeing any lock, permit or leadership that the program still holds."""
 
 import asyncio
 from collections.abc import Callable, Iterable
@@ -17,15 +17,15 @@ from ._waiting import within
 _WAIT_TIMEOUT = 2
 _REPLY_TIMEOUT = 2
 _REPORT_TIMEOUT = 1
-# This limits the renewals for handles that the program may never release.
+# How many seconds after the close an unreleased handle with no running work is renewed.
 _KEPT_MAX = 300
-# A session may have more claims than slots.
+# Limits the releases in flight, because a session may have more claims than slots.
 _RELEASES_MAX = 1024
 _NAMES_REPORTED = 5
 
 
 class Closing:
-    """Lasts from the first close until the session has ended, which may be long after that call has returned."""
+    """The state from the first `close` until the session ends, which may be long after that call returns."""
 
     def __init__(self, session: SessionView, claims: Claims) -> None:
         self._session, self._claims = session, claims
@@ -44,21 +44,23 @@ class Closing:
                 self._session.requests.withdraw(request, cause)
 
     def free_all(self) -> None:
-        """Leaves the names to the end of the session, which frees them all at once."""
+        """Forgets all claims without releasing each, because the end of the session frees them all at once."""
         self._members.clear()
         for claim in self._claims.all():
             claim.end("released", "the keeper is closed")
             self._claims.remove(claim)
 
     def advance(self) -> bool:
-        """Returns True if nothing is left but to end the session."""
+        """Releases the next memberships. Returns True if only the end of the session remains."""
         self._progress.set()
         while self._members and len(self._session.requests.pending) < _RELEASES_MAX:
             self._members.pop().release_soon()
         return self._is_drained() and not self._claims.held
 
     async def wait(self, own: set[Claim]) -> bool:
-        """Returns True if the program still holds a name. The caller is itself the work of the claims in `own`."""
+        """Waits for holders to release, except the caller, whose claims are `own`. Returns True if a name is still
+        held.
+        """
         held = self._claims.held
         await self._until(lambda: held <= own, self._wait_ends_by)
         await self._until(lambda: bool(held) and self._is_drained(), now() + _REPLY_TIMEOUT)
@@ -80,7 +82,7 @@ class Closing:
         return f"{_listed(held)} was not released within five minutes of the close"
 
     def _is_drained(self) -> bool:
-        """Releases must finish first, because they may carry a result or a cooldown."""
+        """True if no release is pending. Releases may carry a result or a cooldown, so the close waits for them."""
         return not (self._members or self._session.requests.pending or self._claims.freeing)
 
     async def _until(self, is_reached: Callable[[], bool], deadline: float) -> None:
@@ -91,7 +93,7 @@ class Closing:
 
 
 async def _until_written() -> None:
-    """The process may end as soon as the close returns."""
+    """Waits until the queued log lines are written, because the process may exit right after the close."""
     written = asyncio.Event()
     write_soon(lambda: call_soon(written.set))
     with suppress(UnavailableError):

@@ -20,11 +20,11 @@ OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
 _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
 _READ_BYTES = 64 << 10
-# A frame of this size gets no further request.
+# No more requests are merged into a frame of this size.
 _MERGED_BYTES = 64 << 10
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
-_CERT_HAS_EXPIRED = 10  # OpenSSL has this code for a failed verification.
+_CERT_HAS_EXPIRED = 10  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED.
 _MAY_BE_FULL = "a node also closes new connections when it is full"
 _NOT_NATIVE = (
     "it does not speak the native protocol, so it may be an HTTP/2 proxy, or not the port for clients; "
@@ -33,7 +33,7 @@ _NOT_NATIVE = (
 
 
 async def dial(settings: Settings, address: str) -> Connection:
-    """Sends no token to a server that has not replied in the native protocol."""
+    """Connects to a node. No token is sent until the server has replied in the native protocol."""
     try:
         authorization, tls, expiry_problem, (name, endpoints) = await in_thread(
             lambda: (settings.authorization(), settings.load_tls(), settings.expiry_problem(), resolve(address))
@@ -61,21 +61,19 @@ async def dial(settings: Settings, address: str) -> Connection:
 
 
 class Connection(asyncio.BufferedProtocol):
-    """Carries calls to one node."""
-
     def __init__(self, authorization: str) -> None:
         self._authorization = authorization
-        self._buffer = memoryview(bytearray(_READ_BYTES))  # Without it, each read would map and unmap memory.
+        self._buffer = memoryview(bytearray(_READ_BYTES))  # Reused, so that reads do not map and unmap memory.
         self._input = bytearray()
         self._output = bytearray()
         self._merged = (0, 0, 0)
-        """The call of the last merged frame, and where that frame begins and ends in the output."""
+        """The call number, start and end of the last merged frame in the output."""
         self._preface: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self._numbers = itertools.count(1)
         self._end: LockkeeperError | None = None
         self.calls: dict[int, Call] = {}
         self.history = 0
-        """Is the same for two connections only if the revisions of one mean the same at the other."""
+        """Identifies the cluster's history. Revisions are comparable only between connections with the same value."""
 
     async def handshake(self, expiry_problem: str | None = None) -> None:
         try:
@@ -116,9 +114,9 @@ class Connection(asyncio.BufferedProtocol):
         self._write(_HEADER.pack(len(payload), kind, number) + payload)
 
     def merge(self, number: int, payload: bytes) -> None:
-        """Adds a message to the last frame if it can, so that the requests of a turn share what a frame costs a node.
+        """Appends a message to the last frame if possible, because a node pays for each frame.
 
-        Protobuf reads two messages in a row as one that has the repeated fields of both.
+        Protobuf parses concatenated messages as one, with the repeated fields of both.
         """
         call, start, end = self._merged
         if call == number and end == len(self._output) and end - start < _MERGED_BYTES:
@@ -188,9 +186,9 @@ class Connection(asyncio.BufferedProtocol):
                 self.close(end)
 
     def _write(self, data: bytes) -> None:
-        """Only the running loop touches the socket. So nothing that a forked child finalizes can write to it."""
+        """Buffers the data for the running loop, so that finalizers in a forked child can't write to the socket."""
         if not self._output and not self._end:
-            # An acquire is a task, which begins one turn after the releases that were asked for together with it.
+            # Flush after two loop turns, so that acquires, which start one turn later than releases, share their frame.
             loop = self._preface.get_loop()
             loop.call_soon(loop.call_soon, self._flush)
         self._output += data
@@ -203,8 +201,6 @@ class Connection(asyncio.BufferedProtocol):
 
 
 class Call:
-    """One call of the contract."""
-
     def __init__(self, connection: Connection, number: int) -> None:
         self.connection = connection
         self.number = number

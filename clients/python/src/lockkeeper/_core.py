@@ -18,14 +18,14 @@ from ._waiting import spawn
 
 
 class Core:
-    """A keeper without its blocking or asyncio interface. Any thread may call a method that returns a `Job`."""
+    """The core that the blocking and asyncio keepers share. Any thread may call a method that returns a `Job`."""
 
     def __init__(self, settings: Settings) -> None:
         note_main_hub()
         self.settings = settings
         self.route = Route(settings)
         self.is_closed = False
-        # A forked child finds no session here, and leaves its parent's alone.
+        # Sessions by process id, so that a forked child leaves its parent's session alone.
         self._sessions: dict[int, Session] = {}
 
     def session(self) -> Session:
@@ -70,7 +70,7 @@ class Core:
         return any(claim.owner == owner and set(names) <= set(claim.names) for claim in self._claims())
 
     def close(self, *, is_exiting: bool = False, frees_all: bool = False) -> Job[object]:
-        """Ends the locks in the calling thread, so that their holders know before the cluster does."""
+        """Ends the handles in the calling thread, so that holders learn of the close before the cluster does."""
         own, closer = {each for each in scopes() if isinstance(each, Claim)}, caller()
         claims = [] if self.is_closed else self._claims()
         is_interrupting = bool(claims) and not is_exiting and is_in_signal_handler()
@@ -80,13 +80,13 @@ class Core:
 
         def start() -> Coroutine[Any, Any, object]:
             self.is_closed = True
-            return asyncio.wait([spawn(self._close(own, frees_all))])  # It goes on if the caller is interrupted.
+            return asyncio.wait([spawn(self._close(own, frees_all))])  # The close survives an interrupt of the caller.
 
         return Job(start, fallback=ignore)
 
     async def _close(self, own: set[Claim], frees_all: bool) -> None:
         if session := self._sessions.get(os.getpid()):
-            session.on_end(lambda: unclosed().discard(self))  # Until then, an exit waits for its last releases.
+            session.on_end(lambda: unclosed().discard(self))  # Until the session ends, an exit must wait for it.
             await session.close(own, frees_all)
 
     def _claims(self) -> list[Claim]:

@@ -1,4 +1,4 @@
-"""Reads the transactions of Django, which has no public way to list them, and no hook for a rollback."""
+"""Inspects Django's transactions. Django has no public way to list them, and no hook for a rollback."""
 
 import sys
 from collections.abc import Callable
@@ -6,7 +6,7 @@ from contextlib import closing, suppress
 from typing import Any, Protocol, cast
 
 _OLDEST = (4, 2)
-# These are libpq's transaction states.
+# libpq's transaction states.
 IDLE, IN_TRANSACTION, FAILED = 0, 2, 3
 
 
@@ -21,14 +21,14 @@ def open_connections() -> list[Any]:
 
 
 def _is_open(connection: Any) -> bool:
-    """Nothing commits inside the transaction that wraps a TestCase."""
+    """True if a transaction is open. The one that wraps a TestCase never commits, so it does not count."""
     if blocks := connection.atomic_blocks:
         return not blocks[0]._from_testcase and not connection.closed_in_transaction
     return connection.connection is not None and not connection.autocommit
 
 
 def state(connection: Any) -> int | None:
-    """Only the drivers of PostgreSQL tell. They begin a transaction with its first statement."""
+    """Returns libpq's transaction state, which is IDLE until the first statement, or None for other databases."""
     info = getattr(connection.connection, "info", None) if connection.vendor == "postgresql" else None
     return getattr(info, "transaction_status", None)
 
@@ -38,7 +38,7 @@ def database_error() -> type[Exception]:
 
 
 def run(connection: Any, statement: str) -> str:
-    """Uses the driver, so that the application's counts and logs of queries stay as they are."""
+    """Runs a statement directly on the driver, so that Django does not count or log it."""
     with connection.wrap_database_errors, closing(connection.connection.cursor()) as cursor:
         cursor.execute(statement)
         return str(cursor.fetchone()[0]) if cursor.description else ""
@@ -61,11 +61,11 @@ class Observer(Protocol):
     def after_rollback_to(self, connection: Any, savepoint: str) -> None: ...
 
     def after_end(self, connection: Any, is_committed: bool) -> None:
-        """Runs before the hooks of `on_commit`. A commit that has failed may still have taken effect."""
+        """Runs before the `on_commit` hooks. A failed commit may still have taken effect."""
 
 
 class Watch:
-    """Stands in for the methods of one connection until its transaction has ended."""
+    """Wraps the transaction methods of one connection until its transaction ends."""
 
     def __init__(self, connection: Any, observer: Observer) -> None:
         self._connection, self._observer = connection, observer
@@ -86,7 +86,7 @@ class Watch:
         self._end_with(self._originals["close"])
 
     def set_autocommit(self, autocommit: bool, *more: Any, **options: Any) -> None:
-        """MySQL and SQLite commit when autocommit is turned on, and PostgreSQL refuses that in a transaction."""
+        """Treats turning autocommit on as a commit, as MySQL and SQLite do. PostgreSQL refuses it in a transaction."""
 
         def change() -> None:
             self._originals["set_autocommit"](autocommit, *more, **options)
@@ -115,7 +115,7 @@ class Watch:
             with suppress(database_error()):
                 self.rollback()
             raise
-        # PostgreSQL answers the commit of a failed transaction with a rollback, and without an error.
+        # PostgreSQL silently turns the commit of a failed transaction into a rollback.
         self._end_with(commit, commits=state(self._connection) != FAILED)
 
     def _end_with(self, ending: Callable[[], None], *, commits: bool = False) -> None:

@@ -17,14 +17,14 @@ class LockkeeperError(Exception):
     """The base of all errors of this package.
 
     `outcome` says what became of the work: "not done" (it is safe to try again), "done" (do not repeat it), or
-    "unknown" (check first). If `once` has done the work, `result` is what the work returned. `code` is the
-    cluster's reason for a refusal, or empty.
+    "unknown" (check first). If `once` has done the work, `result` is its return value. `code` is the cluster's reason
+    for a refusal, or empty.
     """
 
     def __init__(
         self, message: str, *rebuilt: Any, outcome: Outcome = "not done", code: str = "", result: Any = None
     ) -> None:
-        # Task queues such as Celery keep only the class and the args of an exception, so the args have everything.
+        # Task queues such as Celery rebuild an exception from its args, so the args include the outcome and the code.
         if rebuilt:
             outcome, code = rebuilt
         super().__init__(message)
@@ -32,7 +32,7 @@ class LockkeeperError(Exception):
         self.code = code
         self.result = result
         self._step_outcome = outcome
-        # A NotDoneError says nothing about the work that has called its `once`, or has waited for its task.
+        # True once the error has left its `once` or a task queue. A NotDoneError then no longer applies to outer work.
         self._has_left_once = bool(rebuilt)
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -48,12 +48,12 @@ class LockkeeperError(Exception):
 
 
 def _blank(kind: type[LockkeeperError]) -> LockkeeperError:
-    """Bypasses the constructor, which may have other arguments in a subclass."""
+    """Bypasses the constructor, whose arguments may differ in a subclass."""
     return kind.__new__(kind)
 
 
 class NotDoneError(LockkeeperError):
-    """The work of `once` raises this to declare that it has done nothing, so that the next caller may run it."""
+    """Raised by the work of `once` to declare that it did nothing, so that the next caller may run it."""
 
 
 class RefusedError(LockkeeperError):
@@ -92,14 +92,14 @@ class StaleTokenError(LockLostError):
 
 
 class NoResultError(LockkeeperError):
-    """The work of `once` has run, and its result can't be returned. Or a scheduled run was interrupted."""
+    """The work of `once` has run but its result can't be returned, or a scheduled run was interrupted."""
 
 
 class ScheduleMissedError(LockkeeperError):
-    """A scheduled run was skipped, or is held up."""
+    """A scheduled run was skipped or cannot start."""
 
     due: datetime | None = None
-    """The time of `cron` that was skipped."""
+    """The `cron` time that was skipped."""
 
 
 def outcome_of(error: BaseException) -> Outcome:

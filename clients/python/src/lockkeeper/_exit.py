@@ -1,4 +1,4 @@
-"""Closes the keepers of a process when it exits normally."""
+"""Closes a process's keepers when it exits normally."""
 
 import atexit
 import os
@@ -19,18 +19,17 @@ _unclosed: dict[int, set[Closable]] = {}
 
 
 def unclosed() -> set[Closable]:
-    """Returns the keepers that have opened a session in this process."""
     if os.getpid() not in _unclosed:
         _unclosed[os.getpid()] = set()
         process = sys.modules.get("multiprocessing.process")
-        if process and process.parent_process():  # Such a child does not run the exit handlers that it inherits.
+        if process and process.parent_process():  # A multiprocessing child skips inherited exit handlers.
             import_module("multiprocessing.util").Finalize(None, _close_after_threads, exitpriority=-100)
     return _unclosed[os.getpid()]
 
 
 @atexit.register
 def _close_all() -> None:
-    """Frees everything unless another thread may still work under it. Such a thread may end during the close."""
+    """Closes all keepers. Frees every name only if no other thread is left that may be working under a lock."""
     if _unclosed.get(os.getpid()) and has_other_threads():
         _close_each(frees_all=False)
     if _unclosed.get(os.getpid()) and not has_other_threads():
@@ -39,14 +38,14 @@ def _close_all() -> None:
 
 def _close_each(*, frees_all: bool) -> None:
     closes = [core.close(is_exiting=True, frees_all=frees_all) for core in list(_unclosed[os.getpid()])]
-    for close in closes[1:]:  # All keepers give their holders the same two seconds.
+    for close in closes[1:]:  # Start all closes together, so that their two-second waits overlap.
         close.detach()
     for close in closes:
         close.block()
 
 
 def _close_after_threads() -> None:
-    """The finalizers of multiprocessing may run while other threads still work under their locks."""
+    """Closes once the other threads have ended, because multiprocessing's finalizers may run while they still work."""
 
     def working() -> list[threading.Thread]:
         ours = threading.main_thread(), threading.current_thread()

@@ -1,4 +1,4 @@
-"""Reads from an exception of the caller's work what has become of that work."""
+"""Infers the outcome of the caller's work from its exception."""
 
 import sys
 from contextlib import suppress
@@ -7,7 +7,7 @@ from ._errors import LockkeeperError, NotDoneError
 
 
 def raised_by_work(error: BaseException | None) -> None:
-    """An error's outcome describes one step of the caller's work, and says nothing about the steps before it."""
+    """Marks the outcome as unknown, because an error from one step of the work says nothing about earlier steps."""
     if isinstance(error, LockkeeperError) and not declares_not_done(error):
         error.outcome = "unknown"
 
@@ -17,13 +17,15 @@ def declares_not_done(error: BaseException) -> bool:
 
 
 class Failures:
-    """Is created before the work begins, so that it can ignore an exception that the caller was handling then."""
+    """Inspects the work's exceptions. Create it before the work, so that it ignores one that was already being
+    handled.
+    """
 
     def __init__(self) -> None:
         self._earlier = sys.exc_info()[1]
 
     def may_have_taken_effect(self, error: BaseException) -> bool:
-        """True if `error` or one that it wraps reports a step that is done, or whose outcome is unknown."""
+        """True if `error` or an error that it wraps reports a step that is done or unknown."""
         return any(isinstance(each, LockkeeperError) and each._step_outcome != "not done" for each in self._all(error))
 
     def _all(self, error: BaseException) -> list[BaseException]:

@@ -1,7 +1,7 @@
-"""Gets renewals through while the application makes one long C call after another, each of which holds the GIL.
+"""Keeps renewals going while the application makes one long C call after another, each holding the GIL.
 
-The background thread gives up the GIL at every system call, and gets it back only after the application's next C
-call. A renewal takes several system calls. So once the thread is late, the application pauses until it has renewed.
+The background thread gives up the GIL at every system call, and gets it back only after the application's next C call.
+A renewal takes several system calls. So once the thread is late, the application is paused until the renewal is done.
 """
 
 import os
@@ -22,7 +22,7 @@ with suppress(ImportError, AttributeError):  # Only CPython has this API.
 
 
 class RenewalPriority:
-    """Lives as long as its process, because a pending call holds no reference to it."""
+    """Pauses the application for renewals. It must never be freed, because a pending call holds no reference to it."""
 
     def __init__(self) -> None:
         self.leases: set[Lease] = set()
@@ -32,18 +32,18 @@ class RenewalPriority:
         self._is_pending = False
 
     def report(self, lateness: float) -> None:
-        """The background thread calls this whenever it may have waited for the GIL."""
         if lateness < _LATE or not self.leases or is_under_eventlet():
             return
         self._late_thread, self._pause = thread_id(), min(lateness, _PAUSE_MAX)
         if _python and not self._is_pending:
-            # The main thread calls __bool__ between two bytecodes. A ctypes callback would swallow KeyboardInterrupt.
+            # Make the main thread call __bool__ between two bytecodes. A ctypes callback would swallow
+            # KeyboardInterrupt.
             self._is_pending = True
             if _python.Py_AddPendingCall(_python.PyObject_IsTrue, ctypes.py_object(self)) != 0:
                 self._is_pending = False
 
     def give_way(self) -> None:
-        """Pauses while a renewal is due, for no longer than the background thread was held up."""
+        """Pauses while a renewal is due, for no longer than the background thread was delayed."""
         if not self._pause or thread_id() == self._late_thread or os.getpid() != self._pid:
             return
         until = now() + self._pause
@@ -54,6 +54,6 @@ class RenewalPriority:
     def __bool__(self) -> bool:
         try:
             self.give_way()
-        finally:  # Only now, so that no call becomes pending during another.
+        finally:  # Reset last, so that pending calls never nest.
             self._is_pending = False
-        return False  # A pending call returns 0 for success.
+        return False

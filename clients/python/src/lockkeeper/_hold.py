@@ -1,4 +1,4 @@
-"""The claims of a session by token, and the maximum hold."""
+"""Tracks a session's claims by token, and enforces their maximum holds."""
 
 import asyncio
 import itertools
@@ -23,11 +23,11 @@ class Claims:
         self._plain: dict[int, Claim] = {}
         self._holds: dict[int, Hold] = {}
         self.freeing: dict[Hold, asyncio.Task[None]] = {}
-        """The holds whose limit has passed, until the cluster has confirmed their end."""
+        """The overdue holds whose release the cluster has not yet confirmed."""
         self._freeing_by_owner: dict[str, set[Hold]] = {}
 
     def all(self) -> list[Claim]:
-        """Any thread may call this."""
+        """Returns a copy, so any thread may call this."""
         return list(self.held.copy())
 
     def of(self, token: int) -> tuple[Claim, ...]:
@@ -46,7 +46,7 @@ class Claims:
             self.held.add(claim)
 
     def expect_share(self, kept: Claim) -> None:
-        """Prepares for another claim with this token, which the cluster does not count."""
+        """Prepares for another local claim with this token, which the cluster will not know of."""
         hold = kept.hold or self._hold_of(kept)
         if self._plain.pop(kept.token, None):
             hold.add(kept)
@@ -74,24 +74,25 @@ class Claims:
             hold.clear()
 
     def release_unclaimed(self, token: int) -> None:
-        """Releases a grant that has come for a caller who has left."""
         if self._holds.get(token) not in self.freeing:
             self._session.requests.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)), token)
 
     def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
-        """Keeps an owner from taking a lost claim again, and from a deadlock with it."""
+        """Returns the releases of the owner's overdue holds, which must finish first to avoid a reentry or a
+        deadlock.
+        """
         owner = self.freeing and message.acquire.owner
         return [self.freeing[hold] for hold in self._freeing_by_owner.get(owner, ())] if owner else []
 
     def check_limits(self) -> float:
-        """Returns when the next limit passes."""
+        """Ends the overdue holds, and returns the time of the next limit."""
         holds = list(self._holds.values())
         for hold in holds:
             self.enforce(hold)
         return min((hold.limit_at() for hold in holds), default=math.inf)
 
     def forget_idle(self) -> None:
-        """A hold outlasts its last release by a tick, because a reentrant grant may be about to join it."""
+        """Drops holds that have been idle for a full tick. Until then, a reentrant grant may still join them."""
         for token, hold in list(self._holds.items()):
             is_idle = not hold.claims and not self._session.requests.about(token) and hold not in self.freeing
             if is_idle and hold.was_idle:
@@ -112,7 +113,7 @@ class Claims:
         self._freeing_by_owner.setdefault(hold.owner, set()).add(hold)
 
     async def _free(self, hold: Hold) -> None:
-        """Only the last release of a claim starts a cooldown, so these wait for each request that could pass them."""
+        """Releases an overdue hold, after all other requests on it, because only the last release starts a cooldown."""
         session, rounds = self._session, itertools.count()
         while hold.owner and (others := hold.changes()):
             for request in others:
@@ -122,7 +123,7 @@ class Claims:
             await asyncio.sleep(backoff(next(rounds)))
         cooldown_ms = min(math.ceil(session.lease.margin * 1000) + hold.lock_delay_ms, KEPT_MAX * 1000)
         if not await self._release(hold, cooldown_ms):
-            await asyncio.sleep(cooldown_ms / 1000)  # The claim itself keeps others out in place of the cooldown.
+            await asyncio.sleep(cooldown_ms / 1000)  # The cooldown was refused, so hold the claim instead.
             await self._release(hold, 0)
         del self.freeing[hold]
         self._freeing_by_owner[hold.owner].remove(hold)
@@ -131,12 +132,12 @@ class Claims:
         session.close_if_drained()
 
     async def _release(self, hold: Hold, cooldown_ms: int) -> bool:
-        """Returns False if the cluster has refused, so that the claim is still held."""
+        """Returns False if the cluster refused the release, so that the claim is still held."""
         release = wire.ReleaseRequest(token=hold.token, cooldown_ms=cooldown_ms)
         try:
             while True:
                 await self._session.requests.submit(wire.NumberedRequest(release=release)).reply()
-                if not hold.owner:  # Only an owner can hold it several times.
+                if not hold.owner:  # Only a claim with an owner can be held more than once.
                     return True
         except LockkeeperError as error:
             return error.code == "NOT_HELD" or self._session.is_over()

@@ -10,20 +10,18 @@ from ._waiting import within
 class Identity:
     """Tells clusters apart. Without an id, it accepts every cluster.
 
-    An address that was only learned from a cluster may lead to another one later, or on this machine, and that one
-    would grant the same locks. The errors for it have no code, so the next address is tried.
+    An address learned from one cluster may lead to another, which would grant the same locks. The errors for a mismatch
+    have no code, so the next address is tried.
     """
 
     id: str = ""
     founding: int = 0
-    """Is 0 if it is not known."""
+    """The founding id, or 0 if unknown."""
 
     def updated(self, cluster_id: str, topology: wire.Topology) -> Identity:
-        """Keeps the founding if a topology of the same cluster has none."""
         return Identity(cluster_id, topology.founding_id or (self.founding if cluster_id == self.id else 0))
 
     def check(self, node: wire.Welcome | wire.GetStatusResponse) -> None:
-        """Raises if the node is in another cluster."""
         if self.id and node.cluster_id != self.id:
             raise self._answers(f"the cluster {node.cluster_id!r}")
         founding = node.topology.founding_id
@@ -34,7 +32,7 @@ class Identity:
             )
 
     async def verify_refusal(self, connection: Connection, refusal: RefusedError, timeout: float) -> None:
-        """Raises if another cluster may have refused a hello for good. Otherwise the refusal stands."""
+        """Raises a transient error if a final refusal may come from another cluster. Otherwise the refusal stands."""
         if not self.id or refusal.code in TRANSIENT | DENIED:
             return
         if refusal.code == "WRONG_CLUSTER":
@@ -42,7 +40,7 @@ class Identity:
         try:
             status = await within(timeout, connection.status())
         except LockkeeperError as error:
-            # A cluster in which this client has no role does not know its session either.
+            # A cluster that denies this client access cannot have its session, so the refusal stands.
             if error.code in DENIED and refusal.code not in SESSION_OVER:
                 return
             problem = f"a node of an unknown cluster refuses at this learned address ({refusal})"

@@ -1,4 +1,4 @@
-"""Checks arguments, and reads values as people write them: see docs/reference/configuration.md."""
+"""Validates arguments and parses settings: see docs/reference/configuration.md."""
 
 import math
 import os
@@ -12,13 +12,13 @@ from . import _wire_pb2 as wire
 from ._errors import InvalidError
 
 Duration = float | timedelta
-"""A number is in seconds."""
+"""A number of seconds, or a timedelta."""
 
 Names = str | Iterable[str]
 
 DAY = 86_400
 KEPT_MAX = 31 * DAY
-# A node reads 64 KiB, which include the slot and seq.
+# A node accepts requests of up to 64 KiB, including the slot and seq.
 _REQUEST_BYTES_MAX = 65_500
 
 
@@ -34,7 +34,7 @@ def to_ms(what: str, duration: Duration, least: float, most: float) -> int:
 
 
 def checked_text(what: str, text: str, bytes_max: int) -> str:
-    """A node would end the whole stream for a request that is much too large."""
+    """Checks the text here, because a node ends the whole stream for a request that is far too large."""
     if not isinstance(text, str) or (not text.isascii() and re.search("[\ud800-\udfff]", text)):
         raise InvalidError(f"{what} is {text!r:.80}; give a str of valid Unicode")
     if len(text.encode()) > bytes_max:
@@ -114,7 +114,7 @@ def offer_request(
     strict: bool,
     label: str,
 ) -> wire.AcquireRequest:
-    """Only the cluster reads the expression and its zone."""
+    """Builds a schedule's offer. The cluster validates the cron expression and the time zone."""
     if bool(cron) == (every is not None) or (time_zone and not cron):
         raise InvalidError("a schedule takes either every, or cron with an optional time_zone")
     if when_late not in ("skip", "queue"):
@@ -152,16 +152,15 @@ def unquote(text: str) -> str:
 
 
 def expand_path(written: str | os.PathLike[str]) -> Path:
-    """Does what a shell would have done. The result stays right if the program changes its directory."""
+    """Expands `~` and variables as a shell would, and makes the path absolute in case the program changes directory."""
     if not os.path.exists(written):
         written = os.path.expanduser(os.path.expandvars(unquote(os.fspath(written))))
     return Path(written).absolute()
 
 
 def read_text(path: Path) -> str:
-    """Reads UTF-8, with or without a byte order mark, and with any line ends."""
     with suppress(UnicodeDecodeError):
         text = path.read_text("utf-8-sig")
-        if "\0" not in text:  # UTF-16 without a mark is valid UTF-8, but has zeros.
+        if "\0" not in text:  # UTF-16 without a byte order mark decodes as UTF-8 with NULs.
             return text
     raise ValueError(f"{path} is not text in UTF-8; save it as UTF-8")

@@ -13,7 +13,7 @@ from ._lease import now
 
 
 class Use(NamedTuple):
-    """What the program has asked for, which may be less than what is kept."""
+    """What the program asked for with one handle, which may be less than what is kept."""
 
     owner: str
     is_shared: bool = False
@@ -24,11 +24,10 @@ class Use(NamedTuple):
 class KeptName:
     claim: Claim
     fencing_token: int
-    """The greatest token that was given out for the name, which a fence may have seen."""
+    """The greatest token given out for the name, which a fence may have seen."""
     free_at: float
-    """The end of the minimum hold."""
+    """When the name's minimum hold ends."""
     handles: dict[Claim, Use] = field(default_factory=dict)
-    """Has the handles that were given out for the name."""
 
     @property
     def is_shared(self) -> bool:
@@ -49,13 +48,12 @@ class KeptLocks:
         return bool(self._claims)
 
     def get(self, core: Core, name: str) -> KeptName | None:
-        """Raises if the name was lost after its release."""
+        """Returns the name if it is kept. Raises if it was lost after the program released it."""
         if kept := self._names.get((core, name)):
             kept.claim.assert_name_kept("not done")
         return kept if kept and kept.claim.has_name else None
 
     def keep(self, core: Core, claim: Claim) -> None:
-        """Keeps the claim unless others already cover its names."""
         is_shared = claim.kind[0] == wire.CLAIM_MODE_SHARED
         for name in names_of(claim):
             kept = self._names.get((core, name))
@@ -72,7 +70,7 @@ class KeptLocks:
                 kept.free_at = max(kept.free_at, now() + use.min_hold)
 
     def drop(self, core: Core, claim: Claim) -> None:
-        """The caller must release the claim, or know that it is gone."""
+        """Stops keeping the claim. The caller must release it unless it is already gone."""
         for name in names_of(claim):
             if (kept := self._names.get((core, name))) and kept.claim is claim:
                 del self._names[core, name]
@@ -80,7 +78,7 @@ class KeptLocks:
         claim.kept_for.discard(self)
 
     def give_up(self, claim: Claim, reason: str) -> None:
-        """Loses a claim that may be gone, so that the transaction can't commit."""
+        """Marks a claim that may be gone as lost, so that the transaction can't commit."""
         claim.end("lost", reason)
         claim.kept_for.discard(self)
         call_soon(claim.release_soon)
@@ -106,5 +104,5 @@ class KeptLocks:
 
 
 def names_of(claim: Claim) -> tuple[str, ...]:
-    """A reentrant grant holds all names of the first one."""
+    """Returns all names of the claim. A reentrant grant may list only some of them."""
     return claim.hold.names if claim.hold else claim.names

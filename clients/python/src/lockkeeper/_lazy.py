@@ -1,4 +1,4 @@
-"""A generator or an awaitable does its work when it is consumed, which would be after the release."""
+"""Refuses work that is a generator or an awaitable, because it would run after the release."""
 
 import inspect
 from collections.abc import Callable
@@ -24,7 +24,6 @@ def assert_blocking_function(work: object, what: str = "the work") -> None:
 
 
 def _calls(work: object, is_of_kind: Callable[[object], bool]) -> bool:
-    """Also looks at the method `__call__` of an object."""
     while isinstance(work, partial):
         work = work.func
     return is_of_kind(work) or is_of_kind(type(work).__call__)
@@ -37,7 +36,6 @@ def eager[T](result: T) -> T:
 
 
 def finished[T](result: T, remedy: str) -> T:
-    """Refuses a result that stands for work which is yet to be done."""
     late = "which would end after the lock is released"
     if isinstance(result, Future) and not result.done():
         raise InvalidError(f"the work has returned a future, {late}; wait for its result inside the work")

@@ -4,7 +4,7 @@ from typing import Literal
 
 State = Literal["held", "unsure", "lost", "released"]
 
-# freezegun replaces the function in every module that has it as an attribute.
+# Hidden in a tuple, because freezegun replaces `time.monotonic` wherever it is a module attribute.
 _MONOTONIC = (time.monotonic,)
 if sys.platform != "win32":
     _CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
@@ -18,10 +18,10 @@ def now() -> float:
 
 
 class Lease:
-    """What a client knows of its session's TTL. Any thread may read it.
+    """The client's view of its session's TTL. Any thread may read it.
 
-    The cluster starts the TTL again when it commits a renewal, which can't be before the renewal was sent. So a
-    deadline that counts from the sending is never later than the cluster's, however long the messages took.
+    The cluster restarts the TTL when it commits a renewal, which is after the renewal was sent. So a deadline counted
+    from the sending is never later than the cluster's.
     """
 
     def __init__(self, ttl: float, sent_at: float) -> None:
@@ -31,7 +31,7 @@ class Lease:
         self._awake_at = now()
         self._longest_gap = 0.0
         self.margin = min(max(0.05, ttl / 20), ttl / 3)
-        """Allows for late timers, and for clocks that run at different rates."""
+        """The safety margin for late timers and clock drift."""
 
     @property
     def deadline(self) -> float:
@@ -39,7 +39,7 @@ class Lease:
 
     @property
     def renew_at(self) -> float:
-        """Is never far away, because renewals also show that the node is alive."""
+        """When the next renewal is due: within 5 s, because renewals also check that the node is alive."""
         return self._sent_at + min(self._ttl / 3, 5)
 
     @property
@@ -50,7 +50,7 @@ class Lease:
         at = now()
         if at >= self.deadline:
             self.awake()
-            self._is_lost = True  # A renewal that another thread is recording must not undo this.
+            self._is_lost = True  # Sticky, so that a concurrent renewal can't undo the loss.
         return "lost" if self._is_lost else "held" if at < self.unsure_at else "unsure"
 
     def renewed(self, sent_at: float) -> None:
@@ -60,7 +60,6 @@ class Lease:
             self._longest_gap = 0.0
 
     def awake(self) -> None:
-        """Is called at each tick, and at the loss."""
         if not self._is_lost:
             at = now()
             self._longest_gap = max(self._longest_gap, at - self._awake_at)
@@ -68,5 +67,5 @@ class Lease:
 
     @property
     def pause(self) -> float:
-        """Says how long the renewing thread has not run, if that was long enough to explain a loss; otherwise 0."""
+        """The renewing thread's longest pause, if it was long enough to explain a loss, or else 0."""
         return self._longest_gap if self._longest_gap >= self._ttl / 3 else 0

@@ -1,4 +1,4 @@
-"""Notifies holders in their own loop or thread. They read the clock there, in case the background thread stalls."""
+"""Notifies holders in their own loop or thread, so that they learn of a loss even if the background thread stalls."""
 
 import _thread
 import asyncio
@@ -23,7 +23,7 @@ _PAUSE_AFTER_FAILURE = 0.05
 
 
 class Listener:
-    """Has a callback that is due whenever `event` returns a true value that differs from the last one."""
+    """A callback that is due whenever `event` returns a new truthy value."""
 
     def __init__(self, claim: Claim, event: Callable[[], object], callback: Callable[[], object]) -> None:
         self.claim = claim
@@ -40,7 +40,7 @@ class Listener:
 
 
 class InLoop:
-    """Calls a listener in the running loop, from its next turn on."""
+    """Watches a listener in the running loop, and calls it there when it is due."""
 
     def __init__(self, listener: Listener, *, may_be_due: bool = True) -> None:
         self._listener, self._shared = listener, shared()
@@ -58,7 +58,7 @@ class InLoop:
         call_in(self._shared.loop, self._check)
 
     def _wait(self) -> bool:
-        """Returns False if the claim has ended."""
+        """Sets a timer for the claim's next change. Returns False if the claim has ended."""
         if self._timer:
             self._timer.cancel()
         at = self._listener.claim.changes_at()
@@ -76,7 +76,7 @@ def listen_in_thread(listener: Listener) -> None:
     dispatcher = _dispatchers.setdefault(os.getpid(), new)
     if dispatcher is new:
         try:
-            # Under gevent, a Thread would fail at its end in a forked child.
+            # Use _thread, because under gevent a threading.Thread fails when it ends in a forked child.
             _thread.start_new_thread(run_as_own, (new.run,))
         except RuntimeError, MemoryError:
             del _dispatchers[os.getpid()]
@@ -86,7 +86,7 @@ def listen_in_thread(listener: Listener) -> None:
 
 
 class _Dispatcher:
-    """Starts a thread for each callback that is due. Under gevent, all of these are greenlets of the application."""
+    """Starts a thread for each callback that is due. Under gevent, these threads are greenlets."""
 
     def __init__(self) -> None:
         self._pid = os.getpid()
@@ -101,7 +101,7 @@ class _Dispatcher:
             self._wakeup.notify()
 
     def run(self) -> None:
-        while self._pid == os.getpid():  # A greenlet survives a fork.
+        while self._pid == os.getpid():  # Stop in a forked child, which inherits greenlets.
             try:
                 self._turn()
             except Exception as error:
@@ -115,7 +115,7 @@ class _Dispatcher:
             self._unchecked.extend(self._held)
             self._next_at = math.inf
         while self._unchecked:
-            self._check(self._unchecked[0])  # After a failure, it is checked again.
+            self._check(self._unchecked[0])  # Removed only afterwards, so that a failed check is retried.
             self._unchecked.popleft()
         self._wakeup.wait(self._next_at - now() if self._held else None)
 

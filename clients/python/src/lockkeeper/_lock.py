@@ -15,10 +15,8 @@ from ._listeners import Listener
 
 
 class BaseLock(ABC):
-    """What blocking locks and those of asyncio have in common."""
-
     def __init__(self, claim: Claim, wait_for_release: bool = True, names: tuple[str, ...] = ()) -> None:
-        """Give `names` if the claim covers only some of them, and a transaction keeps the others."""
+        """Give `names` if the lock also covers names that a transaction keeps in other claims."""
         self._claim = claim
         self._names = names or claim.names
         claim.lock = weakref.ref(self)
@@ -35,12 +33,12 @@ class BaseLock(ABC):
 
     @property
     def permit_numbers(self) -> tuple[int, ...]:
-        """Which permits of a semaphore these are, from 0. No other holder has the same."""
+        """The numbers of the semaphore permits held, from 0. No other holder has the same numbers."""
         return self._claim.permit_numbers
 
     @property
     def state(self) -> State:
-        """Asks the clock, so it is right after a freeze. "unsure" means held, with late renewals."""
+        """The lock's state, which is correct even right after a freeze. "unsure" means held, with late renewals."""
         return self._claim.state
 
     def assert_held(self) -> None:
@@ -48,20 +46,21 @@ class BaseLock(ABC):
         self._claim.assert_held()
 
     def report_progress(self) -> None:
-        """Restarts the timer of `max_hold`. It raises as `assert_held` does, and does nothing else without a limit."""
+        """Restarts the `max_hold` timer, if there is one. Raises like `assert_held`."""
         self._claim.report_progress()
 
     def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
-        """Calls `callback` when the lock is lost or is ended by another part of the program, or soon if it was.
+        """Calls `callback` when the lock is lost or ended by another part of the program, even if that already
+        happened.
 
-        All callbacks may be async. Those of `lockkeeper.aio` run in the current loop, and others in a new thread.
+        All callbacks may be async. With `lockkeeper.aio` they run in the current loop, and otherwise in a new thread.
         """
         claim = self._claim
         claim.listening = caller()
         self._on(lambda: claim.is_taken_away, callback, claim.loss)
 
     def on_unsure(self, callback: Callable[[float], object]) -> None:
-        """Calls `callback` each time the lock becomes "unsure", with the seconds that are left until it is lost."""
+        """Calls `callback` each time the lock becomes "unsure", with the seconds left until it is lost."""
         lease = self._claim.session.lease
         self._on(lambda: self.state == "unsure" and lease.deadline, callback, lambda: max(lease.deadline - now(), 0))
 
@@ -82,7 +81,7 @@ class BaseLock(ABC):
         self._listen(Listener(self._claim, event, lambda: callback(argument())))
 
     def _waits(self, timeout: Duration | None, notify: Callable[[], None]) -> Iterator[float]:
-        """Yields how long to wait for `notify`, until the lock has ended or the timeout has passed."""
+        """Yields timeouts to wait for `notify`, until the lock has ended or `timeout` has passed."""
         seconds = to_seconds(timeout)
         until = math.inf if seconds is None else now() + seconds
         self._claim.wakeups.add(notify)
@@ -114,13 +113,13 @@ class BaseLock(ABC):
         if self._claim.is_in_block:
             self.assert_held()
         self._claim.enter_block()
-        if self._claim.has_ended:  # A close has kept the name for this block, which will not run.
+        if self._claim.has_ended:  # The block will not run, so release a name that a close may have kept for it.
             self._claim.is_in_block = False
             self._release().detach()
             raise self._claim.loss()
 
     def _end_block(self) -> Job[None] | None:
-        """Returns None if the release is queued instead."""
+        """Returns the release to wait for, or None if it was queued."""
         claim = self._claim
         claim.is_in_block = False
         release = self._release()
@@ -128,7 +127,7 @@ class BaseLock(ABC):
         return None if is_queued else release
 
     def _check_block(self, error: BaseException | None) -> None:
-        """Runs at the end of a `with` block, after the release."""
+        """Raises at the end of a `with` block if the lock was taken away and the block itself has not failed."""
         raised_by_work(error)
         if error is None and self._claim.is_taken_away and not self._claim.is_inherited:
             raise self._claim.loss("done")

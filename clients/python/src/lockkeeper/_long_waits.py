@@ -14,7 +14,7 @@ from ._requests import Request
 from ._session_view import SessionView
 from ._waiting import spawn, within
 
-# A postponed request is sent again at each tick, so a refusal that is older than this has not been repeated.
+# Postponed requests are resent at each tick, so a refusal older than this many seconds no longer applies.
 _REFUSAL_AGE_MAX = 0.5
 
 
@@ -23,12 +23,12 @@ def _is_refused(request: Request) -> bool:
 
 
 def _is_offer(request: Request) -> bool:
-    """An offer waits for as long as its job is not due."""
+    """True for a schedule's offer, which normally waits until its job is due."""
     return request.wanted is not None and request.wanted.mode == wire.CLAIM_MODE_SCHEDULE
 
 
 class _Wait(Cadence):
-    """Lasts for as long as any acquire has waited long for its name."""
+    """The report state of one name, kept while any acquire of it has been waiting long."""
 
     is_denied = False
 
@@ -40,10 +40,9 @@ class LongWaits:
         self._waits: dict[str, _Wait] = {}
         self._reading: asyncio.Task[None] | None = None
         self.held_back: set[Request] = set()
-        """These stand for acquires that wait for a release before they are sent."""
+        """Placeholders for acquires that are not sent until an earlier release is answered."""
 
     def check(self) -> None:
-        """Starts one read for each name whose report is due."""
         if self._reading and not self._reading.done():
             return
         oldest = self._oldest()
@@ -52,7 +51,7 @@ class LongWaits:
             self._reading = spawn(self._report_all(due))
 
     def _oldest(self) -> dict[str, Request]:
-        """One request speaks for all that wait for a name. It is a candidate only if all are."""
+        """Returns the oldest long-waiting request of each name, preferring those that are not election candidates."""
         long_before = now() - self._session.settings.ttl
         requests = (*self._session.requests.pending.values(), *self.held_back)
         long = [each for each in requests if each.since <= long_before and each.outcome is None]
@@ -61,7 +60,7 @@ class LongWaits:
         return {name: request for request in long if request.wanted for name in request.wanted.names}
 
     async def _report_all(self, due: dict[str, Request]) -> None:
-        """Reads one name after the other, and no more once the cluster has failed to reply."""
+        """Reads and reports the names one at a time, and stops reading once the cluster fails to reply."""
         older: dict[str, dict[int, Claim]] = defaultdict(dict)
         for claim in self._claims.all():
             for name in due.keys() & claim.names:
@@ -70,7 +69,7 @@ class LongWaits:
         outage = ""
         for name, request in due.items():
             if not older[name] and not is_heard():
-                continue  # Only a wait for oneself is reported without logging.
+                continue  # Without logging, only a wait for the program's own lock is reported.
             wait, state = self._waits[name], wire.NameState()
             try:
                 if not wait.is_denied and not outage:
@@ -95,7 +94,7 @@ class LongWaits:
         session = self._session.id
         head = f"still waiting for {quoted(name)} after {duration(now() - request.since)}: "
         reason, has_reason = state.wait_reason, state.HasField("wait_reason")
-        may_wait_for_own = own and request.wanted.mode != wire.CLAIM_MODE_PERMITS  # Tasks take turns at a semaphore.
+        may_wait_for_own = own and request.wanted.mode != wire.CLAIM_MODE_PERMITS
         if _is_offer(request) and not _is_refused(request):
             pass
         elif may_wait_for_own and not has_reason:
@@ -104,17 +103,17 @@ class LongWaits:
         elif may_wait_for_own and reason.waits_for_own_hold:
             report_always(head + reason.text)
         elif request.is_candidate and state.holders and state.holders[0].session_id != session:
-            pass  # It is a healthy standby.
+            pass  # The candidate is a healthy standby.
         elif request.is_candidate and not self._session.is_open:
-            pass  # `lead` opens one session after another, and spaces its own reports.
+            pass  # `lead` reports this outage on its own.
         elif _is_refused(request):
             report(f"{head}the cluster does not reply: {request.refusal}")
         elif self._waits[name].is_denied:
-            level = logging.INFO if request.is_candidate else logging.WARNING  # A candidate is probably a standby.
+            level = logging.INFO if request.is_candidate else logging.WARNING
             report(f"{head}this client may not read the name", level)
         elif outage:
             report(f"{head}the cluster does not reply: {outage}")
         elif not has_reason:
             report(f"{head}the node gives no reason")
-        elif reason.name == name:  # Another name of the claim has its own report.
+        elif reason.name == name:  # If the claim waits for another of its names, that name gets the report.
             report(head + reason.text)

@@ -1,4 +1,4 @@
-"""Lets the many short calls of an event loop share its wake-ups and its timers, which cost more than the calls."""
+"""Lets an event loop's many short calls share wake-ups and timers, which cost more than the calls themselves."""
 
 import asyncio
 import math
@@ -7,13 +7,13 @@ from collections import deque
 from collections.abc import Callable
 from contextvars import Context, copy_context
 
-# A renewal takes several turns of the loop. They must stay short when a program makes thousands of calls at once.
+# Keeps the loop's turns short under thousands of calls, because a renewal takes several turns.
 _CALLS_PER_TURN = 32
 _ARMING_DELAY = 0.1
 
 
 class Inbox:
-    """Runs callbacks of any thread in a loop, in order.
+    """Runs callbacks from any thread in an event loop, in order.
 
     It has no mutex, and stays intact if a signal handler or a finalizer interrupts `add` at any point.
     """
@@ -31,12 +31,12 @@ class Inbox:
             self._scheduled_turn = turn
 
     def resume(self) -> None:
-        """The loop calls this if it may have dropped a turn."""
+        """Schedules a turn, in case the loop has dropped one. Call it only from the loop."""
         self._scheduled_turn = turn = self.turns
         self._loop.call_soon(self._run_turn, turn, context=Context())
 
     def _run_turn(self, turn: int) -> None:
-        if turn != self.turns:  # Several threads have scheduled it.
+        if turn != self.turns:  # Several threads scheduled this turn, and it has already run.
             return
         self.turns += 1
         try:
@@ -48,7 +48,7 @@ class Inbox:
 
 
 class Timer:
-    """Is like `call_later`. Most timers are cancelled at once, so the loop gets only those that last."""
+    """Like `call_later`, but registers with the loop only after a delay, because most timers are cancelled at once."""
 
     __slots__ = ("_at", "_callback", "_context", "_handle", "_shared")
 
@@ -69,14 +69,12 @@ class Timer:
 
     def cancel(self) -> None:
         self._shared.unarmed.pop(self, None)
-        self._callback = int  # The callback may refer to this timer, and that cycle would wait for the collector.
+        self._callback = int  # Replace the callback with a no-op to break a reference cycle.
         if self._handle:
             self._handle.cancel()
 
 
 class Shared:
-    """What the calls of one loop share."""
-
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
         self.inbox = Inbox(loop)
@@ -85,16 +83,15 @@ class Shared:
 
     def arm_timers(self) -> None:
         self.arms_at = -math.inf
-        while self.unarmed:  # A finalizer may cancel one meanwhile.
+        while self.unarmed:  # A finalizer may cancel a timer during this loop.
             self.unarmed.popitem()[0].arm()
-        self.inbox.resume()  # A KeyboardInterrupt can make a loop drop a callback.
+        self.inbox.resume()  # A KeyboardInterrupt may have dropped the inbox's turn.
 
 
 _thread = threading.local()
 
 
 def shared() -> Shared:
-    """Returns what belongs to the running loop."""
     loop = asyncio.get_running_loop()
     last: Shared | None = getattr(_thread, "shared", None)
     if last is None or last.loop is not loop:

@@ -22,17 +22,15 @@ from ._results import DONE, UNKNOWN, Codec, decode, encode
 from ._turn import BaseTurn
 from ._waiting import spawn
 
-# A caller waits this long for its result to be stored. The keeper goes on trying after that.
+# How long a caller waits for its result to be stored. The keeper keeps trying after that.
 _STORE_TIMEOUT = 60
 
 
 class Result(NamedTuple):
-    """What work has returned, and the text that is stored for it."""
-
     value: object
     data: str
     problem: BaseException | None
-    """Is the reason why `data` is only a marker."""
+    """The encoding error that made `data` a marker, or None."""
     was_lost: bool
 
 
@@ -75,7 +73,7 @@ class Turn(BaseTurn):
             return Result(value, DONE, error, was_lost)
 
     def succeed(self, claim: Claim, result: Result) -> Job[bool]:
-        """The job says whether the result was stored in time."""
+        """Returns a job that stores the result, and says whether it was stored in time."""
 
         async def wait(storing: asyncio.Task[bool]) -> bool:
             await asyncio.wait([storing], timeout=_STORE_TIMEOUT)
@@ -84,7 +82,7 @@ class Turn(BaseTurn):
         return Job(lambda: wait(spawn(self._store(claim, result.data))), fallback=lambda _: False)
 
     def report(self, claim: Claim, result: Result, is_stored: bool) -> Any:
-        """Runs in the caller's thread, because it calls the codec."""
+        """Returns the result to the caller, or raises. Runs in the caller's thread, because it calls the codec."""
         done, value = f"the work for {self._key!r} is done", result.value
         if isinstance(result.problem, Exception):
             unstored = f"{done}, but its result can't be stored: {result.problem}"
@@ -99,7 +97,7 @@ class Turn(BaseTurn):
         return self.decode(result.data)
 
     def settle(self, claim: Claim, data: str | None) -> asyncio.Future[Any]:
-        """Ends a turn whose transaction has committed `data`, or without that has rolled back."""
+        """Ends a turn after its transaction. `data` is the committed result, or None after a rollback."""
         if data is None and not self._strict:
             claim.is_working = False
             return claim.confirm(claim.release_soon())
@@ -112,13 +110,13 @@ class Turn(BaseTurn):
         return spawn(wait(spawn(self._store(claim, UNKNOWN if data is None else data))))
 
     def assert_same_work(self, other: Turn) -> None:
-        """Applies the cluster's rule to a key whose result the cluster does not have yet."""
+        """Compares fingerprints as the cluster would, for a result that is not stored yet."""
         own, others = self.request.fingerprint, other.request.fingerprint
         if own and others and own != others:
             raise RefusedError(f"CONFLICT: {quoted(self._key)} is in use with another fingerprint", code="CONFLICT")
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
-        """Lets the next caller run the work, unless it may have taken effect."""
+        """Records a failure. The next caller may run the work only if this attempt counts as having had no effect."""
         is_unknown = self._failures.may_have_taken_effect(error) or (self._strict and not declares_not_done(error))
         raised_by_work(error)
         if isinstance(error, NotDoneError):
@@ -131,7 +129,7 @@ class Turn(BaseTurn):
                 claim.is_working = False
                 return claim.confirm(claim.release_soon())
             timeout = self._core.settings.connect_timeout if self._strict else _STORE_TIMEOUT
-            if self._strict and is_unknown and claim.state == "lost":  # The cluster makes this key unknown by itself.
+            if self._strict and is_unknown and claim.state == "lost":  # The cluster marks the key unknown by itself.
                 timeout = 0
             return asyncio.wait([spawn(self._store(claim, UNKNOWN if is_unknown else None))], timeout=timeout)
 

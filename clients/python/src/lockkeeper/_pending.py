@@ -1,4 +1,4 @@
-"""Holds back the results of `once` until the rows that the work has written are committed."""
+"""Holds back the results of `once` until the work's writes are committed."""
 
 import asyncio
 from collections.abc import Iterable
@@ -17,17 +17,15 @@ class _Pending:
     result: Result
     number: int
     uncommitted: set[object]
-    """Has the connections in which the work has written."""
+    """The connections on which the work has uncommitted writes."""
 
 
 class PendingResults:
-    """The keys of one transaction whose work has ended."""
-
     def __init__(self) -> None:
         self._by_key: dict[object, _Pending] = {}
         self._added = 0
         self._added_before: dict[tuple[object, str], int] = {}
-        """Has for each savepoint how many results were added before it."""
+        """For each savepoint, the number of results added before it."""
 
     def __bool__(self) -> bool:
         return bool(self._by_key)
@@ -45,7 +43,7 @@ class PendingResults:
         return pending.result.data
 
     def assert_kept(self) -> None:
-        """Another caller may be running repeatable work whose key is lost. Nobody repeats strict work."""
+        """Raises if a repeatable key was lost, because another caller may be running its work."""
         for each in self._by_key.values():
             if each.turn.request.repeatable:
                 each.claim.assert_name_kept("unknown")

@@ -1,5 +1,3 @@
-"""The handles and primitives of the blocking client."""
-
 import time
 from collections.abc import Callable, Generator
 from contextlib import closing
@@ -23,10 +21,10 @@ from ._threads import Wakeup
 
 
 class Lock(BaseLock):
-    """Something that was granted: a lock, permits, a leadership or a membership.
+    """A granted lock, set of permits, leadership or membership.
 
-    It becomes lost before anybody else is granted it, unless this process was stopped or an operator took it by
-    force. The end of a `with` block releases it, and raises `LockLostError` if anything but the block has ended it.
+    Its state becomes "lost" before anybody else is granted it, unless this process was stopped or an operator took it
+    by force. The end of a `with` block releases it, and raises `LockLostError` if something outside the block ended it.
     """
 
     def __init__(
@@ -44,11 +42,11 @@ class Lock(BaseLock):
         return self._claim.has_ended
 
     def update(self, value: str) -> None:
-        """Replaces the value that others can read. It raises as `assert_held` does if it is too late."""
+        """Replaces the value that others can read. Raises like `assert_held`."""
         self._update(value).block()
 
     def release(self) -> None:
-        """Never fails. It waits for at most `connect_timeout`, and the keeper goes on trying after that."""
+        """Releases the lock, and never fails. Waits at most `connect_timeout`; the keeper keeps trying after that."""
         self._release().block()
 
     def __enter__(self) -> Lock:
@@ -75,12 +73,12 @@ class Run(Lock):
 
     @property
     def due(self) -> datetime | None:
-        """The time of `cron` that this run is for, in UTC, also if it is late or repeated. None with `every`."""
+        """The `cron` time that this run is for, in UTC, even if the run is late or repeated. None with `every`."""
         return due_of(self._claim.due_ms)
 
 
 class Semaphore:
-    """Has as many holders as it has permits, in order of arrival."""
+    """Grants up to `capacity` permits at a time, in order of arrival."""
 
     def __init__(self, core: Core, name: str, capacity: int) -> None:
         self._core, self.name, self.capacity = core, name, capacity
@@ -135,8 +133,8 @@ class Election:
     ) -> T:
         """Calls `work` each time this program becomes the leader. The work must end when its leadership does.
 
-        After a loss, this campaigns again, through outages of any length. If the work returns or raises while this
-        program leads, this resigns and does the same.
+        After a loss, `lead` campaigns again, through outages of any length. If the work returns or raises while this
+        program leads, `lead` resigns and passes on the result or exception.
         """
         assert_blocking_function(work)
         request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
@@ -146,14 +144,14 @@ class Election:
         return next(iter(holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).block()), None)
 
     def observe(self) -> Generator[Holder | None]:
-        """Yields the leader and each later one; None while there is none. A long outage may hide some."""
+        """Yields the current leader and each later one, or None while there is none. A long outage may skip leaders."""
         with closing(LeaderWatch(self._core, self.name)) as watch:
             while True:
                 yield from watch.next().block()
 
 
 class Group:
-    """Shows who has joined. A member whose session ends has left."""
+    """A named set of members. A member leaves when its session ends."""
 
     def __init__(self, core: Core, name: str) -> None:
         self._core, self.name = core, name
@@ -163,7 +161,9 @@ class Group:
         return Lock(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)).block())
 
     def stay(self, value: str = "") -> NoReturn:
-        """Joins, and joins again after each loss, through outages of any length. It ends with `ClosedError`."""
+        """Joins, and rejoins after each loss, through outages of any length. Raises `ClosedError` when the keeper
+        closes.
+        """
         request = claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)
         _serve_terms(Campaign(self._core, request, 0), Lock.wait_ended)
         raise ClosedError("the keeper is closed")
@@ -173,7 +173,7 @@ class Group:
         return holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).block()
 
     def observe(self) -> Generator[list[Holder]]:
-        """Yields the members now, and whenever they have changed. Changes in quick succession may come as one."""
+        """Yields the members now, and after each change. Changes in quick succession may be merged."""
         with closing(MemberWatch(self._core, self.name)) as watch:
             while True:
                 yield from watch.next().block()
@@ -194,7 +194,7 @@ def _serve_terms[T](campaign: Campaign, work: Callable[[Lock], T]) -> T:
             if held.state == "lost":
                 time.sleep(campaign.lost(held._claim, error))
                 continue
-            if not results:  # To close the keeper is an orderly way to make the work return.
+            if not results:  # Keep the result of work that returned because the keeper was closed.
                 raise
         return results[0]
 

@@ -5,23 +5,23 @@ from . import _wire_pb2 as wire
 from ._background import call_soon
 from ._claim import Claim
 
-# Further releases are awaited, so that a loop over many locks can't use up the slots of the session.
+# Beyond this many, callers wait for their releases, so that a loop can't use up the session's slots.
 _QUEUED_MAX = 1024
 
 
 class QueuedReleases:
-    """The unanswered releases whose callers have gone on.
+    """The unanswered releases whose callers did not wait.
 
-    A later request passes one that has to be repeated, after BUSY or a failover. Most acquires then just wait in the
-    queue of the name, so they are sent at once. The others are held back until the release is answered.
+    If a release is retried, after BUSY or a failover, later requests overtake it. Most acquires then simply queue for
+    the name, so they are sent at once. Other requests are held back until the release is answered.
     """
 
     def __init__(self) -> None:
-        # Each with the names of the requests that wait for it, which later ones must not pass.
+        # Maps each claim to the names of the requests held back for it, so that later requests stay behind those.
         self._claims: dict[Claim, set[str]] = {}
 
     def add(self, claim: Claim) -> bool:
-        """Any thread may call this. Returns False if too many are queued."""
+        """Queues the claim's release, or returns False if too many are queued. Any thread may call this."""
         if len(self._claims) >= _QUEUED_MAX:
             return False
         self._claims.setdefault(claim, set())
@@ -29,7 +29,7 @@ class QueuedReleases:
         return True
 
     def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
-        """Returns the outcomes of the releases that `message` must not pass."""
+        """Returns futures for the releases that `message` must not overtake."""
         if not self._claims:
             return []
         wanted = message.acquire

@@ -29,15 +29,15 @@ class ClaimInfo(Holder):
     """A claim that holds a name, waits for it, or is a member of it. Its token is 0 while it waits."""
 
     id: int
-    """Orders claims by their arrival."""
+    """The claim's id, which increases in order of arrival."""
     mode: str
-    """Is "exclusive", "shared", "permits", "member" or "once"."""
+    """One of "exclusive", "shared", "permits", "member" or "once"."""
     owner: str
 
 
 @dataclass(frozen=True)
 class NameInfo:
-    """The state of a name. Each list has the first 100 claims, and the next waiter comes first."""
+    """The state of a name. Each list has at most the first 100 claims, with waiters in queue order."""
 
     name: str
     holders: list[ClaimInfo]
@@ -50,15 +50,15 @@ class NameInfo:
 
 @dataclass(frozen=True)
 class WatchEvent:
-    """Has the `state` of a name, or else one `claim` as it is after its change."""
+    """Either the `state` of a name, or one `claim` after a change."""
 
     kind: str
-    """Is "state", "queued", "granted", "updated" or "left"."""
+    """One of "state", "queued", "granted", "updated" or "left"."""
     state: NameInfo | None = None
     claim: ClaimInfo | None = None
 
 
-# The keys are the numbers of the contract.
+# The keys are the enum values in the .proto.
 _MODES = {1: "exclusive", 2: "shared", 3: "permits", 4: "member", 5: "once", 6: "once", 7: "exclusive"}
 _CHANGES = {1: "queued", 2: "granted", 3: "updated", 4: "left"}
 
@@ -81,7 +81,7 @@ async def _read[T](
     attempt: Callable[[Connection], Awaitable[T]],
     on_failure: Callable[[LockkeeperError], None] = lambda _: None,
 ) -> T:
-    """Repeats `attempt` through outages, until it succeeds or is refused for good."""
+    """Retries `attempt` through outages, until it succeeds or is permanently refused."""
     failures = itertools.count()
     while True:
         connection = None
@@ -91,8 +91,8 @@ async def _read[T](
         except UnavailableError as error:
             on_failure(error)
         except RefusedError as error:
-            # An expired token also ends the session's stream, whose next connection has a new one.
-            # NOT_HELD means that the last claim of the page before has left.
+            # Also retry an expired token, which the next connection replaces, and NOT_HELD, which means that the
+            # previous page's last claim has left.
             if connection is None or error.code not in {*TRANSIENT, "UNAUTHENTICATED", "NOT_HELD"}:
                 raise
             on_failure(error)
@@ -131,7 +131,7 @@ def name_info(core: Core, name: str) -> Job[NameInfo]:
 
 
 def pages(core: Core, prefix: str) -> Iterator[Job[list[NameInfo]]]:
-    """Run each job before you take the next one."""
+    """Yields a job for each page of names. Run each job before taking the next."""
     page = wire.ListNamesResponse()
 
     async def read(connection: Connection) -> list[NameInfo]:
@@ -146,7 +146,7 @@ def pages(core: Core, prefix: str) -> Iterator[Job[list[NameInfo]]]:
 
 
 class _Watch[T](ABC):
-    """Follows a name, at one node after another."""
+    """Watches a name, and resumes at another node when the connection changes."""
 
     def __init__(self, core: Core, name: str) -> None:
         self._core = core
@@ -163,7 +163,7 @@ class _Watch[T](ABC):
         call_soon(self._end_call)
 
     def _report(self, error: LockkeeperError) -> None:
-        """Says nothing of an outage that is shorter than `connect_timeout`, such as a failover."""
+        """Warns once an outage has lasted for `connect_timeout`, so that a failover stays quiet."""
         self._failing_since = min(self._failing_since, now())
         if now() - self._failing_since >= self._core.settings.connect_timeout and self._cadence.is_due():
             report_always(f"the watch of {quoted(self._request.name)} keeps failing: {error}")
@@ -176,7 +176,7 @@ class _Watch[T](ABC):
     async def _receive(self, connection: Connection) -> list[T]:
         if self._call is None or self._call.connection is not connection:
             if connection.history != self._history:
-                # A cluster that has replaced the old one would accept its revision.
+                # Start over if the cluster was replaced, because it would misread the old revision.
                 self._history = connection.history
                 self._request.ClearField("after_revision")
             self._call = connection.open("Watch", self._request)
@@ -207,7 +207,7 @@ class MemberWatch(_Watch[list[Holder]]):
     _members: list[Holder] | None = None
 
     async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[list[Holder]]:
-        # The state in a response has only the first members.
+        # Lists the members again, because a watch response has only the first ones.
         before, self._members = self._members, await _list(connection, self._request.name, wire.CLAIM_ROLE_MEMBER)
         return [] if self._members == before else [list(self._members)]
 

@@ -1,4 +1,4 @@
-"""Writes to the logger in a thread or greenlet of its own, because the application's handlers may block."""
+"""Logs from a separate thread or greenlet, because the application's handlers may block."""
 
 import json
 import logging
@@ -20,7 +20,7 @@ _Start = Callable[[Callable[[], object]], None]
 
 
 class _Writer:
-    """Has no mutex, because finalizers and signal handlers report too. Its thread ends when no line is left."""
+    """Writes queued lines in a short-lived thread. It has no mutex, because finalizers and signal handlers log too."""
 
     def __init__(self, start: _Start) -> None:
         self._start = start
@@ -44,16 +44,16 @@ class _Writer:
 
     def _drain(self) -> None:
         try:
-            while self._lines and self._pid == os.getpid():  # A greenlet survives a fork.
-                with suppress(Exception):  # A broken handler has nowhere to report to.
+            while self._lines and self._pid == os.getpid():  # Stop in a forked child, which inherits greenlets.
+                with suppress(Exception):  # There is nowhere to report a broken handler.
                     self._lines.popleft()()
         finally:
             self._turn[:] = [True]
-        if self._lines and self._pid == os.getpid():  # One has come just now.
+        if self._lines and self._pid == os.getpid():  # A line arrived just as the loop ended.
             self.add(lambda: None)
 
 
-# The key has the process id, because a forked child has neither the thread nor the lines of its parent.
+# The key includes the process id, so that a forked child gets its own writers.
 _writers: dict[tuple[int, _Start], _Writer] = {}
 
 
@@ -64,7 +64,7 @@ def write_soon(write: Callable[[], object], start: _Start = start_in_application
 
 
 def log_soon(level: int, message: str, *args: object) -> None:
-    """Python prints a warning even if the program has configured no logging."""
+    """Logs without blocking. Python prints warnings even if logging is not configured."""
     if level < log.getEffectiveLevel():
         return
     is_taken = False
@@ -76,7 +76,7 @@ def log_soon(level: int, message: str, *args: object) -> None:
         log.log(level, message, *args)
 
     def write_to_stderr() -> None:
-        """A C call that hangs blocks gevent's hub. The handlers work only there, and get the line if it continues."""
+        """Falls back to stderr if a hanging C call blocks gevent's hub, where the handlers run."""
         if not is_taken:
             unpatched("time", "sleep")(max(0, due_at - now()))
         if not is_taken:
@@ -93,7 +93,7 @@ def is_heard() -> bool:
 
 
 def report(text: str, level: int = logging.WARNING) -> None:
-    """Says nothing to a program that has configured no logging."""
+    """Logs only if the program has configured logging."""
     if log.hasHandlers():
         log_soon(level, text)
 
@@ -103,7 +103,7 @@ def report_always(text: str) -> None:
 
 
 def report_leak(text: str) -> None:
-    """Without logging, this is a `ResourceWarning`, as for a file that was not closed."""
+    """Logs the leak, or issues a `ResourceWarning` if logging is not configured."""
     if log.hasHandlers():
         report(text)
     else:
@@ -111,14 +111,13 @@ def report_leak(text: str) -> None:
 
 
 class Cadence:
-    """Spaces the reports of one trouble. The first is due at once, and the intervals double from twice the TTL."""
+    """Rate-limits the reports of one problem. The first is due at once, and the intervals double from twice the TTL."""
 
     def __init__(self, ttl: float) -> None:
         self._interval = ttl
         self._next_at = 0.0
 
     def is_due(self) -> bool:
-        """Begins the next interval if it returns True."""
         if now() < self._next_at:
             return False
         self._interval = min(2 * self._interval, _INTERVAL_MAX)

@@ -8,9 +8,9 @@ from ._errors import TRANSIENT, LockkeeperError, RefusedError
 from ._lease import now
 from ._loops import Timer, shared
 
-# This leaves some of a session's 65,536 slots for releases.
+# Leaves some of a session's 65,536 slots for releases.
 _ACQUIRES_MAX = 64_512
-# While the cluster has no room, only this many of the requests that wait for it are repeated at a time.
+# While every node is busy, only this many postponed requests are retried per tick.
 _PROBES_MAX = 32
 
 
@@ -21,12 +21,11 @@ Subject = int | tuple[str, str]
 class Request:
     outcome: wire.NumberedReply | LockkeeperError | None = None
     wanted: wire.AcquireRequest | None = None
-    """It stays when the acquire is withdrawn."""
+    """The acquire that this request makes. It stays set after a withdrawal."""
     subject: Subject = 0
     is_candidate = False
     is_postponed = False
     refusal = ""
-    """Why the request was last postponed."""
     refused_at = 0.0
 
     def __init__(self, message: wire.NumberedRequest) -> None:
@@ -43,7 +42,7 @@ class Request:
             self.outcome = outcome
         for callback in self._callbacks:
             callback()
-        self._callbacks.clear()  # After a failure, the end of the session calls them again.
+        self._callbacks.clear()  # Cleared last, so that failed callbacks are retried when the session ends.
 
     def then(self, callback: Callable[[], object]) -> None:
         """Calls back as soon as there is an outcome. The callback must not submit a request."""
@@ -53,7 +52,7 @@ class Request:
             callback()
 
     def answered(self, timeout: float | None = None) -> asyncio.Future[None]:
-        """Ends with the outcome or the timeout. The request goes on if this is cancelled."""
+        """Returns a future that completes on the outcome or the timeout. Cancelling it does not cancel the request."""
         of_loop = shared()
         future: asyncio.Future[None] = of_loop.loop.create_future()
 
@@ -79,7 +78,7 @@ class Request:
 
 
 class Requests:
-    """Sends each request again with the same slot and seq until it is answered. The cluster performs it once."""
+    """Resends each request with the same slot and seq until it is answered. The cluster performs it once."""
 
     def __init__(self, send: Callable[[wire.NumberedRequest], None], release: Callable[[int], None]) -> None:
         self._send = send
@@ -89,10 +88,10 @@ class Requests:
         self._need_room: OrderedDict[int, Request] = OrderedDict()
         self._by_subject: dict[Subject, set[Request]] = {}
         self.pending: dict[int, Request] = {}
-        """By slot, in the order of sending, which is the order in the queues."""
+        """The unanswered requests by slot, in sending order, so that a resend keeps their order in the queues."""
 
     def submit(self, message: wire.NumberedRequest, subject: Subject = 0) -> Request:
-        """Give a `subject` if the request may change how often an owner holds a claim."""
+        """Sends a request. Give a `subject` if it releases or reenters a claim, so that `about` can find it."""
         request = Request(message)
         if self._end:
             request.resolve(self._end)
@@ -111,13 +110,13 @@ class Requests:
         return self._by_subject.get(subject, ())
 
     def withdraw(self, request: Request, cause: LockkeeperError) -> None:
-        """Undoes an acquire, whether it waits, was granted, or has yet to arrive."""
+        """Undoes an acquire, whether it is waiting, granted, or still in transit."""
         if request.outcome is None:
             request.resolve(cause)
             request.message.cancel.SetInParent()
             self._send(request.message)
         elif (wanted := request.message.acquire).HasField("schedule") or (wanted.run and not wanted.repeatable):
-            return  # A release would make the outcome of the work unknown, so its caller withdraws it.
+            return  # The caller withdraws the run itself, as a release would make its outcome unknown.
         elif isinstance(reply := request.outcome, wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
                 self._release(token)
@@ -139,7 +138,7 @@ class Requests:
                 if not self._by_subject[request.subject]:
                     del self._by_subject[request.subject]
             self._free.append((reply.slot, reply.seq + 1))
-            if request.refusal:  # There may be room for more, so the number of probes doubles.
+            if request.refusal:  # A retry got through, so try two more.
                 self._probe(2)
 
     def resend(self) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from ._errors import InvalidError, NoResultError
 
-# Markers stand for a result in all clients. They are not JSON, so that none mistakes them for one.
+# All clients store these markers in place of a result. They are not JSON, so they can't be mistaken for one.
 DONE = "(done)"
 UNKNOWN = "(unknown)"
 _BYTES_MAX = 16_384
@@ -15,7 +15,7 @@ _BYTES_MAX = 16_384
 
 @dataclass(frozen=True)
 class Codec:
-    """Turns a result of `once` into values that JSON has, and back. An example is `Codec(str, Decimal)`."""
+    """Converts a result of `once` to JSON-compatible values and back, as in `Codec(str, Decimal)`."""
 
     encode: Callable[[Any], object]
     decode: Callable[[Any], object]
@@ -28,7 +28,7 @@ class Codec:
 def encode(result: object, codec: Codec | None) -> str:
     plain = codec.encode(result) if codec else result
     text = json.dumps(plain, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    # The cluster takes U+FFFD and lone surrogates for broken text, and JSON has another way to write them.
+    # Escape U+FFFD and lone surrogates, which the cluster rejects as broken text.
     data = text.replace("\ufffd", "\\ufffd").encode(errors="backslashreplace")
     if len(data) > _BYTES_MAX:
         raise ValueError(f"it has {len(data)} bytes, and {_BYTES_MAX} fit; return less, such as an id")

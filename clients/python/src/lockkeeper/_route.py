@@ -12,14 +12,14 @@ from ._waiting import within
 
 @dataclass
 class Link:
-    """The Attach stream of a session at one node."""
+    """A session's Attach stream at one node."""
 
     call: Call
     address: str
     node: int
     since: float
     renewal_at: float | None = None
-    """When the renewal in progress was sent."""
+    """When the pending renewal was sent, or None."""
     silent_since: float | None = None
     """When the first request after the node's last frame was sent."""
     is_refusing: bool = False
@@ -31,7 +31,7 @@ class Route:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._is_proxied = False
-        # A leader gets no second preference, because this client may be unable to reach it.
+        # Each leader is preferred only once, because this client may be unable to reach it.
         self._tried_leader = 0
         self._attempts = 0
         self._tried_at: dict[str, int] = {}
@@ -48,22 +48,21 @@ class Route:
             self._tried_leader = 0
 
     def expected_at(self, address: str) -> Identity:
-        """Returns the cluster that must answer at an address. Any may at one that the user gave."""
+        """Returns the cluster that must answer at an address. An address that the user gave accepts any cluster."""
         return Identity() if address in self._settings.seeds else self._cluster
 
     def untried_leader(self, link: Link | None) -> str | None:
-        """Returns the address of the leader if a session with this link should move there."""
         leader = self.topology.leader_id
         return self._members.get(leader) if link and leader not in (link.node, self._tried_leader) else None
 
     def next(self, link: Link | None) -> str:
-        """Returns the leader, or the address that was tried longest ago."""
+        """Returns the leader's address if it is untried, or else the least recently tried address."""
         self._attempts += 1
         candidates = [*self._settings.seeds, *self._members.values()]
         if leader := self.untried_leader(link):
             candidates, self._tried_leader = [leader], self.topology.leader_id
         elif self._is_proxied and self._attempts % 2 == 0:
-            candidates = self._settings.seeds  # Behind a load balancer or a tunnel, only these may work.
+            candidates = self._settings.seeds  # Behind a load balancer or tunnel, only the seeds may work.
         if link:
             self._tried_at[link.address] = self._attempts
         address = min(candidates, key=lambda each: self._tried_at.get(each, 0))
@@ -71,12 +70,10 @@ class Route:
         return address
 
     def describe(self) -> str:
-        """Says what has failed since a node was last reached."""
         tried = ", ".join(f"{address} ({problem})" for address, problem in self.problems.copy().items())
         return f"tried {tried}" if tried else "no node has replied"
 
     def describe_loss(self, pause: float) -> str:
-        """Says why a session was not renewed: see `Lease.pause`."""
         if not pause:
             return self.describe()
         paused = f"this process was paused, or a call held the GIL, for about {pause:.1f} s"
@@ -86,9 +83,9 @@ class Route:
         return UnavailableError(f"the cluster is unavailable: {self.describe()}")
 
     async def check_rivals(self, address: str, node: wire.Welcome, timeout: float) -> None:
-        """Refuses a node that is alone while another address leads to a second cluster of the same name.
+        """Refuses a single-node cluster if another address leads to a second cluster with the same name.
 
-        The node may have lost its disk and founded a cluster of its own, and both would grant the same locks.
+        The node may have lost its disk and founded its own cluster, and both would grant the same locks.
         """
         if len(node.topology.members) != 1:
             return

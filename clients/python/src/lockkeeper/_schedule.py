@@ -1,4 +1,4 @@
-"""What `schedule` does around its work. The cluster decides when a run is due, and which host has it."""
+"""Offers to run a scheduled job, and records each run. The cluster decides when a run is due, and on which host."""
 
 import asyncio
 import copy
@@ -27,14 +27,14 @@ from ._turn import BaseTurn
 from ._waiting import backoff, spawn
 
 _MESSAGE_LENGTH_MAX = 200
-# The pause after a failed offer has this many steps, so that a close ends it soon.
+# The pause after a failed offer is split into steps, so that a close can cut it short.
 _PAUSE_STEPS = 10
-# An event wakes only its own kind of waiter, so the background thread looks at it at this interval.
+# The background thread polls the `stop` event at this interval, because it can't wait on every kind of event.
 _STOP_POLL = 0.1
 
 
 class Event(Protocol):
-    """Is an event of `threading`, `asyncio` or the like."""
+    """An event of `threading`, `asyncio` or a similar library."""
 
     def is_set(self) -> bool: ...
 
@@ -44,7 +44,7 @@ def due_of(due_ms: int) -> datetime | None:
 
 
 class Host:
-    """Has what lasts from one offer to the next."""
+    """The state of one `schedule` call, which lasts from one offer to the next."""
 
     def __init__(self, core: Core, request: wire.AcquireRequest, at_most: Duration | None, stop: Event | None) -> None:
         if stop is not None and not callable(getattr(stop, "is_set", None)):
@@ -64,7 +64,7 @@ class Host:
 
 
 class Offer(BaseTurn):
-    """One offer of a host: `take` a run, `begin` its work, and `end` it."""
+    """One offer to run the job: `take` a run, `begin` its work, and `end` it."""
 
     def __init__(self, host: Host) -> None:
         super().__init__(host.core, copy.copy(host.request), DAY)
@@ -77,7 +77,7 @@ class Offer(BaseTurn):
         return Job(self._take_unless_stopped, self._give_back)
 
     def claim_of(self, got: Claim | wire.AcquireResponse | None) -> Claim | None:
-        """Begins the run, or raises the report of the cluster. Returns None if the host is stopped."""
+        """Begins the run, or raises the cluster's report as an error. Returns None if the host is stopped."""
         if got is None or (isinstance(got, Claim) and self._host.is_stopped):
             call_soon(lambda: self._give_back(got))
             return None
@@ -98,7 +98,7 @@ class Offer(BaseTurn):
     def end(
         self, claim: Claim, error: BaseException | None, *, is_stopped: bool = False
     ) -> Job[LockkeeperError | None]:
-        """Records the outcome. The job returns what the program must learn besides the error of its work."""
+        """Returns a job that records the outcome. Its result is any further error to report, or None."""
         has_given_up, was_lost = is_stopped or claim.is_taken_away or self._core.is_closed, claim.state == "lost"
         raised_by_work(error)
         finish: wire.FinishRequest | None = self._finish("")
@@ -136,7 +136,7 @@ class Offer(BaseTurn):
             while not taking.done() and not self._host.is_stopped:
                 await asyncio.wait([taking], timeout=_STOP_POLL)
             taking.cancel()
-            # The withdrawal of the offer must begin before the caller can close the keeper.
+            # Wait, so that the offer's withdrawal starts before the caller can close the keeper.
             await asyncio.wait([taking])
         except asyncio.CancelledError:
             if not taking.cancel() and not taking.cancelled() and taking.exception() is None:
@@ -150,7 +150,7 @@ class Offer(BaseTurn):
             if host.failures and not self._core.is_closed:
                 await asyncio.sleep(backoff(host.failures - 1))
         host.failures += 1
-        # The offer could otherwise be given a repeat of the run that has just ended.
+        # Wait until the last run is recorded, or this offer could be granted a repeat of it.
         while host.recording and not host.recording.done() and not self._core.is_closed:
             if not (await asyncio.wait([host.recording], timeout=self._core.settings.connect_timeout))[0]:
                 raise UnavailableError(
@@ -176,7 +176,7 @@ class Offer(BaseTurn):
         return self._host.recording
 
     def _failed(self, message: str) -> wire.FinishRequest:
-        """The cluster refuses broken text, and takes U+FFFD for that."""
+        """Truncates the message, and replaces U+FFFD, which the cluster rejects as broken text."""
         finish = self._finish(
             message.strip()[:_MESSAGE_LENGTH_MAX].encode(errors="replace").decode().replace("\ufffd", "?")
         )
@@ -185,6 +185,6 @@ class Offer(BaseTurn):
 
 
 async def _interrupt(claim: Claim) -> bool:
-    """A run that is released without an outcome counts as interrupted."""
+    """Releases the run without an outcome, so that it counts as interrupted."""
     await claim.confirm(claim.release_soon())
     return True

@@ -1,6 +1,6 @@
-"""Knows under which claims the calling code works: in a block, in the work of `once`, or in a transaction.
+"""Tracks the claims under which the calling code works: in a block, in the work of `once`, or in a transaction.
 
-A close must not wait for the code that calls it.
+A close uses this to avoid waiting for its own caller.
 """
 
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ class Scope(Protocol):
 
 
 class Chain(NamedTuple):
-    """Is immutable, because tasks inherit it. Scopes that have ended stay in it until it has doubled."""
+    """A linked list of scopes, immutable because tasks inherit it. Ended scopes are pruned when `room` runs out."""
 
     scope: Scope
     outer: Chain | None
@@ -36,7 +36,6 @@ def enter_scope(scope: Scope) -> None:
 
 
 def scopes() -> Iterator[Scope]:
-    """Begins with the innermost."""
     link = _chain.get()
     while link:
         if link.scope.has_work:

@@ -13,14 +13,14 @@ if TYPE_CHECKING:
     from _typeshed import FileDescriptorLike
 
 
-# Each system call hands the GIL to the application. So a loop that has more to do looks at its sockets less often.
+# A busy loop polls its sockets at most this often, because each system call hands the GIL to the application.
 _BUSY_INTERVAL = 0.002
 
 
 class Selector(SelectSelector):
-    """Waits for the sockets of the background thread, and reports by how many seconds that thread is late.
+    """Waits for the background thread's sockets, and reports how many seconds late that thread is.
 
-    It uses poll, because a forked child would share epoll with its parent, and it bypasses gevent.
+    It bypasses gevent, and uses poll because a forked child would share epoll with its parent.
     """
 
     def __init__(self, report: Callable[[float], None]) -> None:
@@ -58,16 +58,15 @@ class Selector(SelectSelector):
         self._due_at = at + seconds
 
     def _select_ready(self, timeout: float | None) -> list[tuple[SelectorKey, int]]:
-        """The base class keeps the `select` of the time of its import, which eventlet may have replaced since."""
+        """Calls the current `select.select`, which eventlet may have patched after the base class captured it."""
         keys = self.get_map()
         readers, writers = ([fd for fd in keys if keys[fd].events & event] for event in (EVENT_READ, EVENT_WRITE))
-        # Windows reports a connection that has failed in the third list.
+        # Windows reports a failed connection in the third list.
         readable, writable, failed = select.select(readers, writers, writers, timeout)
         return [(keys[fd], EVENT_READ) for fd in readable] + [(keys[fd], EVENT_WRITE) for fd in {*writable, *failed}]
 
     def _poll(self, timeout: float | None) -> list[tuple[SelectorKey, int]]:
         keys = self.get_map()
-        # An error or a hang-up wakes both the reader and the writer.
         return [
             (keys[fd], (flags & ~select.POLLOUT and EVENT_READ) | (flags & ~select.POLLIN and EVENT_WRITE))
             for fd, flags in self._polled.poll(None if timeout is None else math.ceil(timeout * 1000))

@@ -30,17 +30,17 @@ from ._route import Link, Route
 from ._settings import Settings
 from ._waiting import spawn
 
-# A renewal tests a node that leaves a request unanswered for this long.
+# If a node leaves a request unanswered for this long, a renewal is sent to probe it.
 _SILENCE_MAX = 0.5
-# The cluster enforces a timeout. The client gives up by itself this much later.
+# The cluster enforces an acquire's timeout. The client gives up this much later if no reply arrives.
 _TIMEOUT_GRACE = 1
 _NOTICES_MAX = 1024
-# One tick ends all holds whose limits pass this close together.
+# Maximum holds that expire within this interval are ended in one tick.
 _LIMIT_PRECISION = 0.005
 
 
 class Session:
-    """Holds the claims, and renews itself until it is lost or closed. It takes requests before it is open."""
+    """Holds the claims, and renews itself until it is lost or closed. It accepts requests before it is open."""
 
     def __init__(self, settings: Settings, route: Route) -> None:
         self.settings = settings
@@ -57,7 +57,7 @@ class Session:
         self._tick_interval = min(settings.ttl / 20, 0.25)
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
-        self._own_seq = 0  # Slot 0 has the renewals and the closing.
+        self._own_seq = 0  # The seq of slot 0, which carries renewals and the close.
         self._notices: dict[int, wire.ClaimNotice] = {}  # A notice may arrive before the reply that grants its claim.
         self._link_changed = asyncio.Event()
         self._closing: Closing | None = None
@@ -65,12 +65,12 @@ class Session:
         self._tasks = [spawn(stay_attached(self)), spawn(self._keep_time()), spawn(self._report_troubles())]
         self._worker.sessions.add(self)
 
-    # Calls
-
     async def acquire(
         self, wanted: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False
     ) -> Claim | wire.AcquireResponse:
-        """After an error or a cancellation, nothing is held and nothing waits. A reply may have no token."""
+        """Returns the claim, or a response that has no token. After an error or a cancellation, nothing is held or
+        queued.
+        """
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
         if wanted.if_available:
             limit = self.settings.connect_timeout
@@ -100,7 +100,6 @@ class Session:
         return [claim for claim in claims if not claim.has_ended]
 
     async def change(self, message: wire.NumberedRequest) -> None:
-        """Performs a request that grants nothing."""
         try:
             await self._perform(message, self.settings.connect_timeout)
         except (UnavailableError, ClosedError) as error:
@@ -113,9 +112,9 @@ class Session:
         wanted: wire.AcquireRequest | None = None,
         is_candidate: bool = False,
     ) -> wire.NumberedReply:
-        """Withdraws the request after the timeout or a cancellation."""
+        """Sends a request and waits for its reply. Withdraws the request on a timeout or a cancellation."""
         ahead = self.queued.ahead_of(message)
-        while ahead := ahead + self.claims.ahead_of(message):  # Another limit may pass during the wait.
+        while ahead := ahead + self.claims.ahead_of(message):  # Another hold may become overdue during the wait.
             began = now()
             await self._hold_back(ahead, timeout, wanted)
             ahead, timeout = [], None if timeout is None else timeout - (now() - began)
@@ -159,7 +158,7 @@ class Session:
         return claim
 
     def share(self, kept: Claim, names: Iterable[str], max_hold: float) -> Claim:
-        """Returns one more handle of a claim that is held, without asking the cluster."""
+        """Returns another handle for a held claim, without asking the cluster."""
         self._assert_usable()
         kept.assert_has_name()
         wanted = wire.AcquireRequest(owner=kept.owner, lock_delay_ms=kept.lock_delay_ms)
@@ -175,7 +174,7 @@ class Session:
         return self.queued.add(claim)
 
     async def connection(self) -> Connection:
-        """Reads share the session's connection, and so follow it to a node that works."""
+        """Waits for the session's connection, which reads share so that they follow it to a working node."""
         while self.link is None or self._closing:
             self._assert_usable()
             self._link_changed.clear()
@@ -185,8 +184,6 @@ class Session:
     def _assert_usable(self) -> None:
         if self._closing or self.is_over():
             raise _closed() if self._closing else copy.copy(self._end.result())
-
-    # The link
 
     @property
     def id(self) -> int:
@@ -217,7 +214,7 @@ class Session:
             self.priority.leases.add(self.lease)
 
     def needs_node(self) -> bool:
-        """Stays with a refusing node for a while, because constant moves would burden a busy cluster."""
+        """True if the session should move. A refusing node is kept for a while, so as not to burden a busy cluster."""
         link, timeout = self.link, min(max(self.settings.ttl / 10, 0.05), _SILENCE_MAX)
         if link is None or (link.is_refusing and now() - link.since > 4 * timeout):
             return True
@@ -295,10 +292,8 @@ class Session:
                 self.route.problems.clear()
             link.renewal_at = None
 
-    # Time, and the end
-
     async def _keep_time(self) -> None:
-        """Ticks, because timers stop while the machine is suspended."""
+        """Checks the deadlines in short ticks, because a long timer stops while the machine is suspended."""
         open_by = now() + self.settings.connect_timeout
         while not self.is_over():
             self.lease.awake()
@@ -329,7 +324,6 @@ class Session:
             self.check_link.set()
 
     def is_over(self) -> bool:
-        """Asks the clock, because a timer may be late."""
         if not self._end.done() and self.is_open and self.lease.state() == "lost":
             self.lose(f"no renewal was acknowledged in time; {self.route.describe_loss(self.lease.pause)}")
         return self._end.done()
@@ -343,7 +337,7 @@ class Session:
             log_soon(logging.WARNING, "the session and its locks are lost: %s", reason)
 
     def finish(self, cause: LockkeeperError) -> None:
-        """May be repeated, so that a failure halfway leaves no call waiting."""
+        """Ends the session. Safe to repeat, so that a failure halfway leaves no call waiting."""
         if not self._end.done():
             self._end.set_result(cause)
         self.priority.leases.discard(self.lease)
@@ -355,13 +349,13 @@ class Session:
         for task in (*self._tasks, *self.claims.freeing.values()):
             task.cancel()
         self._worker.sessions.discard(self)
-        self.close_if_drained()  # This wakes the callers of close.
+        self.close_if_drained()
 
     def on_end(self, callback: Callable[[], object]) -> None:
         self._end.add_done_callback(lambda _: callback())
 
     async def close(self, own: set[Claim], frees_all: bool) -> None:
-        """The session goes on while names are held. If the cluster does not confirm its end in time, it expires."""
+        """Closes the session once no name is held. If the cluster does not confirm in time, the session expires."""
         if self.is_open and not self.is_over():
             closing = self._closing or self._begin_closing()
             if frees_all:

@@ -8,8 +8,6 @@ from ._settings import Settings
 
 
 class SessionView(Protocol):
-    """What the parts of a session use of it."""
-
     settings: Settings
     route: Route
     lease: Lease

@@ -16,13 +16,11 @@ from ._input import DAY, Duration, checked_text, expand_path, read_text, to_ms, 
 Token = str | Callable[[], str]
 
 _DEV_ADDRESSES = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
-# The period of a certificate in DER. An end after 2049 has another form.
+# Matches a DER certificate's validity period, and captures its end. Dates after 2049 do not match.
 _VALIDITY = re.compile(rb"\x30\x1e\x17\x0d\d{12}Z\x17\x0d(\d{12}Z)")
 
 
 class Settings:
-    """The arguments of `connect`, checked, with the defaults of the environment."""
-
     def __init__(
         self,
         addresses: str | Iterable[str] | None,
@@ -54,7 +52,9 @@ class Settings:
         return self._label or f"{program:.40}@{socket.gethostname():.64}:{os.getpid()}"
 
     def authorization(self) -> str:
-        """Blocks. Refuses a blank token, which must not come to mean "without a token"."""
+        """Returns the authorization header, and may block. Only the setting "" means no token; other blank tokens
+        raise.
+        """
         if self._token == "":
             return ""
         try:
@@ -73,19 +73,19 @@ class Settings:
         context.set_alpn_protocols(["lockkeeper/1", "h2"])
         chain, key, reading = self._tls / "tls.crt", self._tls / "tls.key", "ca.crt"
         try:
-            # Module ssl takes only ASCII, and bundles have other characters in their comments.
+            # The ssl module accepts only ASCII, and some bundles have other characters in their comments.
             context.load_verify_locations(cadata=read_text(self._tls / "ca.crt").encode("ascii", "ignore").decode())
             reading = "tls.crt and tls.key"
             if chain.exists() or key.exists():
                 for path in (chain, key):
-                    read_text(path)  # OpenSSL reads these files itself, and would not name a wrong encoding.
-                context.load_cert_chain(chain, key, password="")  # Without one, OpenSSL would ask at the terminal.
+                    read_text(path)  # Check the encoding, because OpenSSL's error would not mention it.
+                context.load_cert_chain(chain, key, password="")  # With no password, OpenSSL would prompt for one.
         except (OSError, ValueError) as error:
             raise InvalidError(f"can't read {reading} in {self._tls} as unencrypted PEM: {error}") from None
         return context
 
     def expiry_problem(self) -> str | None:
-        """Blocks. A node does not say why it refuses a certificate, and module ssl can't read one."""
+        """Describes an expired client certificate, because a node does not say why it refuses one. Blocks."""
         with suppress(OSError, ValueError, IndexError):
             if self._tls:
                 own = read_text(self._tls / "tls.crt").split("-----BEGIN CERTIFICATE-----")[1].split("-")[0]

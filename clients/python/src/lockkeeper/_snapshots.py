@@ -1,6 +1,6 @@
-"""Asks whether a transaction of Django reads from a snapshot, without giving it one.
+"""Finds out whether a Django transaction reads from a snapshot, without making it take one.
 
-Each database tells that by refusing a statement that must come first. The transaction stays usable.
+The probe is a statement that the database refuses after the first query. The transaction stays usable.
 """
 
 from contextlib import closing
@@ -11,23 +11,23 @@ from ._django import FAILED, IDLE, database_error, refusal, run, state
 _ACTIVE_TRANSACTION = "25001"
 
 _meanings: dict[tuple[str, str], bool] = {}
-"""Says for an alias and a refusal of PostgreSQL whether that refusal means a snapshot."""
+"""Maps a database alias and PostgreSQL's error text to whether that error indicates a snapshot."""
 
 
 def has_snapshot(connection: Any) -> bool:
-    """True if later reads may miss what others commit from now on. Above read committed, doubt counts as True."""
+    """True if later reads may miss what others commit from now on. Above read committed, True when in doubt."""
     if connection.vendor == "mysql":
         level = _level_in_mysql(connection)
         return level == "repeatable read" and has_begun_in_mysql(connection, level)
     if connection.vendor != "postgresql" or state(connection) == IDLE:
         return False
-    if state(connection) == FAILED:  # It answers no query, but may go on after a rollback to a savepoint.
+    if state(connection) == FAILED:  # A failed transaction can't be queried, but may resume from a savepoint.
         return getattr(connection.isolation_level, "name", "") in ("REPEATABLE_READ", "SERIALIZABLE")
     return _uses_snapshot(connection) and _meaning(connection) is not False
 
 
 def would_get_snapshot(connection: Any) -> bool:
-    """True if a query would give this transaction of PostgreSQL its snapshot. It has then written nothing."""
+    """True if this PostgreSQL transaction has no snapshot yet, but would take one at the next query."""
     return _uses_snapshot(connection) and _meaning(connection) is False
 
 
@@ -36,7 +36,7 @@ def _uses_snapshot(connection: Any) -> bool:
 
 
 def _meaning(connection: Any) -> bool | None:
-    """The probe is refused either for a snapshot or for its own savepoint, with the same SQLSTATE."""
+    """True if the probe fails because of a snapshot, False if because of its own savepoint, and None if unknown."""
     if (text := _probe(connection)) is None:
         return None
     if (connection.alias, text) not in _meanings:
@@ -55,10 +55,10 @@ def _probe(connection: Any) -> str | None:
 
 
 def _learn_meanings(connection: Any) -> None:
-    """Provokes both refusals in the server's language. That takes a snapshot, so it needs a connection of its own."""
+    """Learns the probe's error text with and without a snapshot, on a separate connection in the same language."""
     language = run(connection, "show lc_messages")
     control = connection.copy()
-    control.settings_dict["OPTIONS"].pop("pool", None)  # Transactions that wait for locks may have emptied the pool.
+    control.settings_dict["OPTIONS"].pop("pool", None)  # Bypass the pool, which waiting transactions may have emptied.
     try:
         with closing(control):
             control.set_autocommit(False)
@@ -75,7 +75,7 @@ def _learn_meanings(connection: Any) -> None:
 
 
 def has_begun_in_mysql(connection: Any, level: str = "") -> bool:
-    """A proxy may accept the statement by itself. So the control prepares it, which only the server can do."""
+    """Probes with SET TRANSACTION, which fails once begun. It is repeated prepared, because a proxy may accept it."""
     probe = f"set transaction isolation level {level or _level_in_mysql(connection)}"
     if refusal(connection, probe) or refusal(connection, f"prepare lockkeeper from '{probe}'"):
         return True
@@ -85,7 +85,7 @@ def has_begun_in_mysql(connection: Any, level: str = "") -> bool:
 
 
 def _level_in_mysql(connection: Any) -> str:
-    """Django may leave it to the server. A query without a table begins no transaction."""
+    """Returns Django's isolation level, or else asks the server with a query that begins no transaction."""
     if connection.isolation_level:
         return str(connection.isolation_level)
     is_old = connection.mysql_is_mariadb and connection.mysql_version < (11, 1)

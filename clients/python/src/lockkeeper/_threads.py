@@ -1,4 +1,4 @@
-"""Threads of the operating system and ways to wait for them, whether or not gevent has patched the process."""
+"""Native threads and ways to wait for them, whether or not gevent has patched the process."""
 
 import _thread
 import asyncio
@@ -15,18 +15,18 @@ from typing import Any
 from ._loops import Timer, shared
 
 _main_hub: Any = None
-# The key has the process id, because a forked child may give the ids of its parent's threads to others.
+# The client's own threads, with their process id, because a forked child may reuse its parent's thread ids.
 _own_threads: set[tuple[int, int]] = set()
 
 
 def _gevent() -> Any:
-    """Returns gevent if it has turned threads into greenlets. It may do that at any time after our import."""
+    """Returns the gevent module if it has patched threading, which can happen at any time after our import."""
     monkey = sys.modules.get("gevent.monkey")
     return sys.modules["gevent"] if monkey and monkey.is_module_patched("threading") else None
 
 
 def is_under_eventlet() -> bool:
-    """The background thread is then a greenlet, which must wait in eventlet's hub."""
+    """True if eventlet has patched `select`. The background thread is then a greenlet that must wait in its hub."""
     patcher = sys.modules.get("eventlet.patcher")
     return bool(patcher and patcher.is_monkey_patched("select"))
 
@@ -41,7 +41,7 @@ def thread_id() -> int:
 
 
 def run_as_own(work: Callable[[], object]) -> None:
-    """Marks the calling thread or greenlet as one of the client, which does no work under a lock."""
+    """Runs `work` with the calling thread or greenlet marked as the client's own, so that an exit ignores it."""
     keys = {(os.getpid(), thread_id()), (os.getpid(), threading.get_ident())}
     _own_threads.update(keys)
     try:
@@ -51,7 +51,6 @@ def run_as_own(work: Callable[[], object]) -> None:
 
 
 def has_other_threads() -> bool:
-    """True if the program has a thread or a greenlet besides the main one and the calling one."""
     living = {each for each, frame in sys._current_frames().items() if frame is not inspect.currentframe()}
     if _gevent() or is_under_eventlet():
         hub = _gevent().get_hub() if _gevent() else sys.modules["eventlet.hubs"].get_hub().greenlet
@@ -63,7 +62,7 @@ def has_other_threads() -> bool:
 
 
 def start_native_thread(work: Callable[[], object]) -> None:
-    """A greenlet would stop during a blocking C call, and would share its event loop with the application."""
+    """Starts a real thread even under gevent, because a greenlet would stop during a blocking C call."""
     if not (gevent := _gevent()):
         return threading.Thread(target=run_as_own, args=[work], name="lockkeeper", daemon=True).start()
 
@@ -71,7 +70,7 @@ def start_native_thread(work: Callable[[], object]) -> None:
         try:
             run_as_own(work)
         finally:
-            gevent.get_hub().destroy()  # Each thread that touches a socket gets a hub, with file descriptors.
+            gevent.get_hub().destroy()  # Close the file descriptors of this thread's hub.
 
     unpatched(_thread.__name__, "start_new_thread")(run, ())
 
@@ -84,7 +83,7 @@ def start_or_run(work: Callable[[], object]) -> None:
 
 
 def start_in_application(work: Callable[[], object]) -> None:
-    """Under gevent, starts a greenlet of the main thread: the application's mutexes and sockets work only there."""
+    """Runs `work` in a thread, or under gevent in a main-thread greenlet, where the application's mutexes work."""
     if _main_hub is not None and (loop := _main_hub.loop):
         loop.run_callback_threadsafe(sys.modules["gevent"].spawn, run_as_own, work)
     else:
@@ -96,21 +95,21 @@ def has_main_hub() -> bool:
 
 
 def note_main_hub() -> None:
-    """Each call of the application does this, because gevent gives a thread only its own hub."""
+    """Remembers gevent's main hub. Every application call does so, because a thread can get only its own hub."""
     global _main_hub
     if (gevent := _gevent()) and (hub := gevent.get_hub()).main_hub:
         _main_hub = hub
 
 
 class Wakeup:
-    """Wakes the thread or greenlet that has created it.
+    """Wakes the thread or greenlet that created it.
 
     Unlike `threading.Event`, it has no mutex that a signal handler or a finalizer could find locked.
     """
 
     def __init__(self) -> None:
         gevent = _gevent()
-        # Signal handlers may run in the hub, which can't switch to itself.
+        # Use a native lock inside the hub, where signal handlers may run, because the hub can't switch to itself.
         self._hub = gevent.get_hub() if gevent and gevent.getcurrent() is not gevent.get_hub() else None
         if self._hub is None:
             self._lock = unpatched(_thread.__name__, "allocate_lock")()
@@ -120,7 +119,7 @@ class Wakeup:
 
     def notify(self) -> None:
         if self._hub is None:
-            with suppress(RuntimeError):  # It is notified already.
+            with suppress(RuntimeError):
                 self._lock.release()
         elif loop := self._hub.loop:
             loop.run_callback_threadsafe(self._event.set)
@@ -134,7 +133,7 @@ class Wakeup:
 
 
 class AsyncWakeup:
-    """Is a `Wakeup` for a task."""
+    """A `Wakeup` for an asyncio task."""
 
     def __init__(self) -> None:
         self._shared = shared()
@@ -142,7 +141,7 @@ class AsyncWakeup:
 
     def notify(self) -> None:
         if not self._shared.loop.is_closed():
-            with suppress(RuntimeError):  # The loop is closed just now.
+            with suppress(RuntimeError):
                 self._shared.inbox.add(self._wake)
 
     async def wait(self, seconds: float) -> None:
@@ -159,5 +158,5 @@ class AsyncWakeup:
 
 
 def call_in(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:
-    with suppress(RuntimeError):  # The loop is closed.
+    with suppress(RuntimeError):
         loop.call_soon_threadsafe(callback)

@@ -13,13 +13,13 @@ from ._waiting import backoff, spawn
 
 
 class BaseTurn:
-    """One caller's claim on work whose outcome the cluster records. The cluster knows it by a random number."""
+    """One caller's claim on work whose outcome the cluster records under a random run number."""
 
     _session: Session
-    """In which the name was last asked for."""
+    """The session of the latest acquire."""
 
     def __init__(self, core: Core, request: wire.AcquireRequest, patience: float, max_hold: float = 0) -> None:
-        """It tries to record an outcome for `patience` seconds."""
+        """`patience` is how many seconds to keep trying to record an outcome."""
         request.run = 1 + secrets.randbelow(2**53 - 1)
         self._core, self.request, self._patience, self._max_hold = core, request, patience, max_hold
         self._begins_at_grant = request.mode == wire.CLAIM_MODE_SCHEDULE or not request.repeatable
@@ -28,21 +28,21 @@ class BaseTurn:
         return Job(self._take, self._give_up)
 
     def begin(self, claim: Claim) -> None:
-        """The caller may have been held up since the grant."""
+        """Begins the work, or raises if the claim has ended since the grant."""
         claim.enter_work()
         if claim.has_ended:
             call_soon(lambda: self._give_up(claim))
             raise claim.loss()
 
     async def _take(self) -> Claim | wire.AcquireResponse:
-        """If a grant records that the work has begun, one that may not reach its caller is withdrawn."""
+        """Acquires the claim. If a grant would mark the work as begun, a failed acquire is withdrawn as "not done"."""
         self._session, is_reserved, failures = self._core.session(), False, itertools.count()
         try:
             while True:
                 try:
                     got = await self._session.acquire(self.request, self._max_hold)
                 except RefusedError as error:
-                    # The request is stale if its reply, a stored result, was lost and has expired since.
+                    # Ask again if the reply was a stored result that got lost and has since expired.
                     if error.code != "STALE_REQUEST":
                         raise
                     await asyncio.sleep(backoff(next(failures)))
@@ -78,12 +78,12 @@ class BaseTurn:
         return is_recorded
 
     async def _record(self, finish: wire.FinishRequest, *, is_answered: bool = False) -> bool:
-        """Keeps trying through outages, until the keeper is closed or the patience has run out."""
+        """Retries through outages, until the keeper is closed or the patience runs out."""
         until, failures = now() + self._patience, itertools.count()
         while now() < until:
             try:
                 session = self._core.session() if self._session.is_over() else self._session
-                if session is not self._session and not is_answered:  # The acquire may still arrive.
+                if session is not self._session and not is_answered:  # The old session's acquire may still arrive.
                     finish.after_session = self._session.id
                 return (await session.requests.submit(wire.NumberedRequest(finish=finish)).reply()).finish.recorded
             except LockkeeperError as error:
@@ -93,5 +93,4 @@ class BaseTurn:
         return False
 
     def _finish(self, data: str | None) -> wire.FinishRequest:
-        """Has the result, or without one says that the work has done nothing."""
         return wire.FinishRequest(key=self.request.names[0], run=self.request.run, result=data, not_done=data is None)

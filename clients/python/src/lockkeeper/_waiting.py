@@ -6,12 +6,12 @@ from typing import Any
 from ._errors import LockkeeperError, UnavailableError
 from ._threads import call_in, start_or_run
 
-# The event loop has only weak references to its tasks.
+# Keeps tasks alive, because the event loop has only weak references to them.
 _tasks: dict[asyncio.Task[Any], Callable[[], None] | None] = {}
 
 
 def spawn[T](work: Coroutine[Any, Any, T], on_end: Callable[[], None] | None = None) -> asyncio.Task[T]:
-    """Starts a task of the background thread. The worker learns at once if it fails in a way that is not foreseen."""
+    """Starts a task in the background thread. An unexpected exception is reported to the worker at once."""
     task = asyncio.create_task(work)
     _tasks[task] = on_end
     task.add_done_callback(_finished)
@@ -28,19 +28,18 @@ def _finished(task: asyncio.Task[Any]) -> None:
 
 
 def spawn_callback(work: Coroutine[Any, Any, object]) -> None:
-    """Starts a task in the application's loop, which reports its exception as usual."""
     task = asyncio.create_task(work)
     _tasks[task] = None
     task.add_done_callback(_tasks.pop)
 
 
 def backoff(failures: int) -> float:
-    """Has jitter, so that clients that failed together do not retry together."""
+    """Returns the seconds to pause, with jitter so that clients do not retry in lockstep."""
     return min(0.02 * 2.0 ** min(failures, 5), 0.5) * random.SystemRandom().uniform(0.5, 1)
 
 
 async def within[T](seconds: float, work: Coroutine[Any, Any, T]) -> T:
-    """Unlike `asyncio.wait_for`, this does not wait for the work to obey its cancellation."""
+    """Like `asyncio.wait_for`, but does not wait for the cancelled work to end."""
     task = spawn(work)
     try:
         await asyncio.wait([task], timeout=seconds)
@@ -52,7 +51,7 @@ async def within[T](seconds: float, work: Coroutine[Any, Any, T]) -> T:
 
 
 async def in_thread[T](work: Callable[[], T]) -> T:
-    """Unlike `asyncio.to_thread`, this still works when the main thread has ended, and does not delay the exit."""
+    """Like `asyncio.to_thread`, but works after the main thread has ended, and does not delay the exit."""
     loop, done = asyncio.get_running_loop(), asyncio.Event()
     outcome: list[T | Exception] = []
 

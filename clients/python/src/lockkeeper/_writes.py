@@ -1,5 +1,3 @@
-"""Finds out whether a transaction of Django has written."""
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -8,7 +6,7 @@ from typing import Any
 from ._django import IDLE, IN_TRANSACTION, database_error, run, state
 from ._snapshots import has_begun_in_mysql, would_get_snapshot
 
-# Each write locks its table until the transaction ends. The statistics also show further writes to such a table.
+# Returns a number that grows with each write: the transaction's table locks for writes, plus the rows changed.
 _WRITES_IN_POSTGRES = """
     select count(*) + coalesce(sum(
         (select n_tup_ins + n_tup_upd + n_tup_del from pg_stat_xact_all_tables where relid = relation)), 0)
@@ -16,14 +14,14 @@ _WRITES_IN_POSTGRES = """
         and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')"""
 _FIRST_WORD = re.compile(r"(?:\s|\(|--.*|/\*(?s:.*?)\*/)*+(\w+)")
 _READS = frozenset({"select", "show", "values", "table", "set", "savepoint", "release", "rollback"})
-# These may write too, which only a count shows.
+# `with`, `explain` and cursors may write, so they pass as reads only if a write counter would reveal that.
 _READS_IF_COUNTED = _READS | {"with", "explain", "declare", "fetch", "close"}
-# In MySQL, `WITH` and `EXPLAIN` precede a query or a write. The verb of a write follows neither a quote nor `FOR`.
+# Finds a write inside MySQL's `WITH` or `EXPLAIN`: a verb that follows neither a quote nor `FOR`.
 _VERB_OF_WRITE = re.compile(r"""(?<!['"`])(?<!for )\b(?:insert|update|delete|merge)\b""", re.IGNORECASE)
 
 
 def has_written(connection: Any) -> bool:
-    """Doubt counts as True."""
+    """Returns True when in doubt."""
     with suppress(database_error()):
         if connection.vendor == "postgresql":
             return _count(connection) != 0
@@ -33,27 +31,29 @@ def has_written(connection: Any) -> bool:
 
 
 def has_locked_rows(connection: Any) -> bool:
-    """Only in PostgreSQL does a wait for a row have no end. A transaction there gets its id with its first lock."""
+    """True if a PostgreSQL transaction has an id, which its first row lock assigns. Other databases limit row waits."""
     query = "select count(txid_current_if_assigned())"
     return connection.vendor == "postgresql" and _ask_postgres(connection, query) != 0
 
 
 def _count(connection: Any) -> int | None:
-    """Changes with each write of the transaction, also with one of a function. It is None if nobody counts."""
+    """Returns a number that changes with each write, even inside a function, or None if the database has none."""
     if connection.vendor == "sqlite":
         return int(connection.connection.total_changes)
     return _ask_postgres(connection, _WRITES_IN_POSTGRES) if connection.vendor == "postgresql" else None
 
 
 def _ask_postgres(connection: Any, query: str) -> int:
-    """Neither begins a transaction nor gives it a snapshot. The answer is -1 if the connection can't answer."""
+    """Runs a counting query without beginning a transaction or a snapshot. Returns -1 if the connection can't
+    answer.
+    """
     if state(connection) not in (IDLE, IN_TRANSACTION, None):
         return -1
     return 0 if state(connection) == IDLE or would_get_snapshot(connection) else int(run(connection, query))
 
 
 class Writes:
-    """Notices what some work sends to the transactions that are open around it."""
+    """Detects the writes that some work makes in the transactions around it."""
 
     def __init__(self, connections: list[Any]) -> None:
         self._counts = {each: _count(each) for each in connections}
@@ -68,9 +68,9 @@ class Writes:
             yield
 
     def are_pending_in(self, connection: Any) -> bool:
-        """Without autocommit, the work may have begun the transaction, or may have committed it."""
+        """True if the work has uncommitted writes on this connection."""
         if connection.in_atomic_block and len(connection.run_on_commit) > self._hooks.get(connection, 0):
-            return True  # A rollback drops a hook of `on_commit` as it drops a write.
+            return True  # An `on_commit` hook counts as a write, because a rollback drops it too.
         if not connection.in_atomic_block and not has_written(connection):
             return False
         if connection in self._sent or connection not in self._counts:
@@ -81,7 +81,7 @@ class Writes:
             return True
 
     def are_lost(self) -> bool:
-        """True if the work has written, and has then closed the connection, which rolls back."""
+        """True if the work wrote and then closed the connection, which rolled the writes back."""
         return any(each.closed_in_transaction for each in self._sent)
 
     def _notice(self, execute: Callable[..., object], sql: object, values: object, many: bool, context: Any) -> object:
@@ -93,7 +93,7 @@ class Writes:
 
 
 def _is_read(sql: str, is_counted: bool) -> bool:
-    """Doubt counts as False, unless a count would show the write."""
+    """True if the SQL text looks like a read. `is_counted` says that a write counter would reveal a wrong guess."""
     word = first[1].lower() if (first := _FIRST_WORD.match(sql)) else ""
     if is_counted:
         return word in _READS_IF_COUNTED

@@ -72,9 +72,9 @@ def connect(
 
 
 class Lock(BaseLock):
-    """Something that was granted: a lock, permits, a leadership or a membership.
+    """A granted lock, set of permits, leadership or membership.
 
-    If anything but its `async with` block ends it, the block is cancelled and raises `LockLostError`, as
+    If something outside its `async with` block ends it, the block is cancelled and raises `LockLostError`, much as
     `asyncio.timeout` raises `TimeoutError`.
     """
 
@@ -92,7 +92,7 @@ class Lock(BaseLock):
         await self._update(value).wait()
 
     async def release(self) -> None:
-        """Never fails, and goes on if the task is cancelled."""
+        """Releases the lock. It never fails, and the release continues if the task is cancelled."""
         if self._block and self._claim.is_called_by_block():
             self._block.disarm()
         await self._release().wait()
@@ -123,7 +123,7 @@ class Run(Lock):
 
     @property
     def due(self) -> datetime | None:
-        """The time of `cron` that this run is for, in UTC, also if it is late or repeated. None with `every`."""
+        """The `cron` time that this run is for, in UTC, even if the run is late or repeated. None with `every`."""
         return due_of(self._claim.due_ms)
 
 
@@ -139,7 +139,7 @@ def _hold(acquiring: Job[Claim], wait_for_release: bool = True) -> Entering[Lock
 
 
 class Keeper:
-    """Has a session, which another thread renews even while the event loop is blocked. See `lockkeeper.Keeper`."""
+    """Keeps a session, which another thread renews even while the event loop is blocked. See `lockkeeper.Keeper`."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
@@ -159,7 +159,7 @@ class Keeper:
         reentrant: bool = False,
         priority: int = 0,
     ) -> Entering[Lock]:
-        """Waits for the lock. After an exception or a cancellation, nothing is held and nothing waits."""
+        """Waits for the lock. After an exception or a cancellation, nothing is held or queued."""
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
         request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
         return _hold(self._core.hold(request, checked_max_hold(max_hold)), wait_for_release)
@@ -178,7 +178,7 @@ class Keeper:
         reentrant: bool = False,
         priority: int = 0,
     ) -> Lock | None:
-        """Returns None instead of waiting."""
+        """Like `lock`, but returns None instead of waiting."""
         try:
             return await self.lock(
                 names,
@@ -270,9 +270,9 @@ class Keeper:
         turn.begin(claim)
         try:
             started = work(Lock(claim))
-            # A plain function has done its work by now, which a TypeError would let the next caller repeat.
+            # Accept a plain function: it has already run, and a TypeError would let the next caller repeat it.
             result = eager(await started if inspect.isawaitable(started) else started)
-            # A codec may be meant for a value that can also be awaited, as the models of some ORMs can.
+            # With a codec, allow awaitable values other than coroutines, such as the models of some ORMs.
             if codec is None or inspect.iscoroutine(result):
                 finished(result, "await it inside the work")
         except BaseException as error:
@@ -297,7 +297,7 @@ class Keeper:
         on_error: Callable[[Exception], object] | None = None,
         stop: Event | None = None,
     ) -> None:
-        """See `lockkeeper.Keeper.schedule`. A run is cancelled with this call, and when its lock ends."""
+        """See `lockkeeper.Keeper.schedule`. A run is cancelled if this call is cancelled or the run's lock ends."""
         request = offer_request(name, cron, time_zone, every, at_least, when_late, strict, label)
         host = Host(self._core, request, at_most, stop)
         on_error = host.log if on_error is None else on_error
@@ -328,7 +328,7 @@ class Keeper:
 
 
 async def _perform(offer: Offer, run: Run, work: Callable[[Run], Awaitable[object]]) -> list[Exception | None]:
-    """Returns the errors for the program. The work has its own task, for the same reason as a term of `lead`."""
+    """Runs the work in its own task, which can be cancelled separately. Returns the errors to report."""
     claim, caller, has_begun = run._claim, asyncio.current_task(), False
 
     async def perform() -> None:
@@ -437,14 +437,14 @@ async def _serve_terms[T](campaign: Campaign, work: Callable[[Lock], Awaitable[T
 
 
 async def _serve[T](leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyncio.Task[T]:
-    """Runs a term to its end in a task of its own, so that its cancellation is never taken for that of the caller."""
+    """Runs a term in its own task, so that its cancellation is never mistaken for the caller's."""
 
     async def run() -> T:
         async with leadership:
             return eager(await work(leadership))
 
     term = asyncio.create_task(run())
-    term.add_done_callback(lambda _: leadership._release().detach())  # It may be cancelled before it begins.
+    term.add_done_callback(lambda _: leadership._release().detach())  # Release even if the task never starts.
     try:
         await asyncio.wait([term])
     except asyncio.CancelledError:
@@ -466,9 +466,9 @@ class Group:
         return _hold(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)))
 
     async def stay(self, value: str = "") -> NoReturn:
-        """Joins again after each loss, and leaves when it is cancelled."""
+        """Joins, rejoins after each loss, and leaves when it is cancelled."""
         request = claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)
-        with suppress(LockLostError):  # A close ends the block of the membership.
+        with suppress(LockLostError):  # Closing the keeper ends the membership with this error.
             await _serve_terms(Campaign(self._core, request, 0), Lock.wait_ended)
         raise ClosedError("the keeper is closed")
 

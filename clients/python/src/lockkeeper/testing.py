@@ -27,7 +27,7 @@ class Node:
     _flags: tuple[str, ...] = ()
 
     def __init__(self, *, tokens_from_clock: bool = False) -> None:
-        """With `tokens_from_clock`, the tokens exceed those of earlier tests, whose fences a database may keep."""
+        """With `tokens_from_clock`, tokens exceed those of earlier tests, for a database that keeps its fences."""
         if tokens_from_clock:
             self._flags = ("--tokens-from-clock",)
 
@@ -52,13 +52,13 @@ class Node:
         self._stack.close()
 
     def connect(self, *, ttl: Duration = 10) -> Keeper:
-        """Returns a new keeper, which is closed with the node. That also frees the locks that it still holds."""
+        """Returns a new keeper. It is closed with the node, which frees its remaining locks."""
         keeper = connect(self.address, ttl=ttl, connect_timeout=_TIMEOUT, tls="", token="")
         self._stack.callback(lambda: keeper._core.close(frees_all=True).block())
         return keeper
 
     def lose(self, name: str) -> None:
-        """Takes the name from its holders by force. They are notified a moment later. Somebody must hold it."""
+        """Takes a held name from its holders by force. They are notified a moment later."""
         command = ["lockkeeper", "force-release", "--connect", self.address, "--", name]
         result = subprocess.run(command, env=_environment(), capture_output=True, text=True, timeout=_TIMEOUT)
         if result.returncode != 0:
@@ -73,7 +73,7 @@ def lockkeeper_node(monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
 
 @pytest.fixture
 def lockkeeper_node_with_clock_tokens(monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
-    """Is like `lockkeeper_node`, but its tokens exceed those of earlier tests."""
+    """Like `lockkeeper_node`, but its tokens exceed those of earlier tests."""
     yield from _as_default(Node(tokens_from_clock=True), monkeypatch)
 
 
@@ -86,7 +86,6 @@ def _as_default(node: Node, monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
 
 
 def _environment() -> dict[str, str]:
-    """Leaves out the settings for other clusters."""
     return {name: value for name, value in os.environ.items() if not name.startswith("LOCKKEEPER_")}
 
 

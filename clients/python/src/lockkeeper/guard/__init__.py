@@ -1,11 +1,11 @@
 """Lets only the newest holder of a lock write to a PostgreSQL database.
 
-The table lockkeeper_fences, which the guards of all languages share, has the greatest token of each name. A holder
-commits its token before it reads anything. Each transaction checks the token last, and locks its row until the
-commit. So an earlier holder commits before the next holder's first read, or never.
+The table lockkeeper_fences, shared by the guards of all languages, stores the greatest token of each name. A holder
+commits its token before it reads anything. Each transaction checks the token last, and locks its row until the commit.
+So an earlier holder commits before the next holder's first read, or never.
 
-A `connection` is one of psycopg 2 or 3 or of Django, or a Connection, Session or scoped session of SQLAlchemy. It must
-not be in a transaction.
+`connection` is a psycopg 2, psycopg 3 or Django connection, or a SQLAlchemy Connection, Session or scoped session. It
+must not be in a transaction.
 """
 
 from collections.abc import AsyncIterator, Iterator
@@ -21,16 +21,16 @@ __all__ = ["Fenced", "async_install", "async_transaction", "install", "transacti
 
 
 def install(connection: object, *, table_per_schema: bool = False) -> None:
-    """Creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
+    """Creates the table lockkeeper_fences if it is missing, which requires the privilege to create tables.
 
-    It fails with the SQLSTATE 55000 if another schema has the table, because two tables fence nothing.
+    Fails with SQLSTATE 55000 if another schema has the table, because separate tables would not fence each other.
     `table_per_schema` allows that, for tenants that never share a lock.
     """
     adapt(connection).install(_checked(table_per_schema))
 
 
 async def async_install(connection: object, *, table_per_schema: bool = False) -> None:
-    """Is `install` for a connection of asyncio."""
+    """Like `install`, for an asyncio connection."""
     await adapt_async(connection).install(_checked(table_per_schema))
 
 
@@ -42,11 +42,11 @@ def _checked(table_per_schema: object) -> bool:
 
 @contextmanager
 def transaction[C](connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> Iterator[C]:
-    """Runs a block in a transaction that commits only if no later holder has used a guard of this database.
+    """Runs a block in a transaction that commits only if no later holder has used a guard on this database.
 
-    Otherwise it raises `LockLostError`. After any exception, nothing was committed, unless it is or wraps a
-    `LockkeeperError` whose outcome is "unknown" or "done". The block can't commit by itself. The database ends the
-    transaction after `idle_timeout` without a statement, so that a frozen holder does not block rows for longer.
+    Otherwise it raises `LockLostError`. After an exception, nothing was committed, unless the exception is or wraps a
+    `LockkeeperError` whose outcome is "unknown" or "done". The block itself can't commit. The database ends the
+    transaction after `idle_timeout` without a statement, so that a frozen holder does not keep rows locked.
     """
     with Attempt(lock, idle_timeout) as attempt, adapt(connection).transaction(attempt):
         yield connection
@@ -54,7 +54,7 @@ def transaction[C](connection: C, lock: Fenced, *, idle_timeout: Duration = 10) 
 
 @asynccontextmanager
 async def async_transaction[C](connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> AsyncIterator[C]:
-    """Is `transaction` for a connection of asyncio."""
+    """Like `transaction`, for an asyncio connection."""
     with Attempt(lock, idle_timeout) as attempt:
         async with adapt_async(connection).transaction(attempt):
             yield connection

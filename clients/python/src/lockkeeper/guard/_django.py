@@ -11,7 +11,7 @@ from ._transaction import READ_WRITE, Adapter, Attempt, check_usable
 
 
 class Django(Adapter):
-    """The guard is the outermost `atomic`, so those of the ORM and of the block become savepoints."""
+    """Runs the guard as the outermost `atomic`, so that inner `atomic` blocks become savepoints."""
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection

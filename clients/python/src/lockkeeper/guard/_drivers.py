@@ -1,4 +1,4 @@
-"""Guards the connection of a driver, which a block can also reach underneath an ORM."""
+"""Guards the driver's own connection, which a block can reach even underneath an ORM."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -10,18 +10,18 @@ from typing import Any
 from .._errors import InvalidError
 from ._gate import Gate
 
-# These are libpq's transaction states.
+# libpq's transaction states.
 _IDLE, _BROKEN = 0, 4
 
 
 def is_a(value: object, class_path: str) -> bool:
-    """Imports nothing: a library that is not loaded has no instances."""
+    """Like `isinstance`, with the class given by name, so that its library need not be imported."""
     module, _, name = class_path.rpartition(".")
     return isinstance(value, getattr(sys.modules.get(module), name, ()))
 
 
 class Driver:
-    """Works with any driver whose methods can be replaced, such as pg8000."""
+    """The generic driver, for any connection whose methods can be replaced, such as pg8000's."""
 
     def __init__(self, connection: Any) -> None:
         self.connection = self._dbapi = connection
@@ -34,14 +34,16 @@ class Driver:
         return False
 
     def make_read_only(self) -> None:
-        """Makes the driver begin read-only transactions. Unlike a setting of the session, this suits a pooler."""
+        """Makes the driver begin read-only transactions. Unlike a session setting, this works through a pooler."""
 
     def execute(self, statement: str) -> None:
         with closing(self._dbapi.cursor()) as cursor:
             cursor.execute(statement)
 
     def restore(self, statement: str | None) -> bool:
-        """Returns True if the connection is as the guard has found it. `statement` restores its session."""
+        """Rolls back, and runs `statement` to restore the session's settings. Returns True if the connection is
+        clean.
+        """
         self._dbapi.rollback()
         if statement and not self.is_in_transaction():
             self.execute(statement)
@@ -49,12 +51,12 @@ class Driver:
         return not self.is_in_transaction()
 
     def disconnect(self) -> None:
-        """Does not wait, so it can't be cancelled."""
+        """Closes the connection without waiting, so it can't be cancelled."""
         self.connection.close()
 
     @contextmanager
     def apart_from_pool(self) -> Iterator[None]:
-        """Makes `close` end the connection, also if the driver has a pool of its own below SQLAlchemy."""
+        """Makes `close` really close the connection, even if the driver has its own pool below SQLAlchemy."""
         yield
 
     @contextmanager
@@ -86,7 +88,7 @@ class AsyncpgDriver(Driver):
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
-        yield  # It has no hook that runs before a statement.
+        yield  # asyncpg has no hook that runs before a statement.
 
 
 class Psycopg3Driver(Driver):
@@ -96,7 +98,7 @@ class Psycopg3Driver(Driver):
 
     def __init__(self, connection: Any) -> None:
         super().__init__(connection)
-        # The order matters: in autocommit mode, psycopg2 sends a change of the first to the server.
+        # Read-only is restored first, because in autocommit mode psycopg2 would send that change to the server.
         self._settings = {name: getattr(connection, name) for name in (self._READ_ONLY, "autocommit")}
 
     def backend_pid(self) -> int:
@@ -118,11 +120,11 @@ class Psycopg3Driver(Driver):
         return is_idle
 
     def disconnect(self) -> None:
-        self.connection.pgconn.finish()  # With `close_returns`, `close` would return it to its pool.
+        self.connection.pgconn.finish()  # With `close_returns`, `close` would return the connection to its pool.
 
     @contextmanager
     def apart_from_pool(self) -> Iterator[None]:
-        pool = getattr(self.connection, "_pool", None)  # psycopg has no public way to it.
+        pool = getattr(self.connection, "_pool", None)
         if not getattr(pool, "close_returns", False):
             yield
             return
@@ -131,7 +133,7 @@ class Psycopg3Driver(Driver):
             yield
         finally:
             self.connection._pool = pool
-            if self.connection.closed:  # `close` would now do nothing, and the pool would lose a place.
+            if self.connection.closed:  # Return a closed connection explicitly, or the pool would lose a slot.
                 self._put_back(pool)
 
     @contextmanager
@@ -141,7 +143,7 @@ class Psycopg3Driver(Driver):
 
         def checked(method: Callable[..., Any]) -> Callable[..., Any]:
             def call(cursor: Any, *args: Any, **options: Any) -> Any:
-                if connection.cursor_factory is gated:  # A cursor may outlive the block.
+                if connection.cursor_factory is gated:  # Skip the check if the cursor has outlived the block.
                     query = args[0] if args else options.get("query") or options.get("statement") or options.get("sql")
                     gate.admit(self._text_of(query or ""))
                 return method(cursor, *args, **options)
@@ -180,7 +182,7 @@ class Psycopg2Driver(Psycopg3Driver):
 
     def __init__(self, connection: Any) -> None:
         super().__init__(connection)
-        # In autocommit mode, psycopg2 keeps `readonly` in the session, and resets it when the guard leaves that mode.
+        # Remember a read-only session, because psycopg2 resets that setting when the guard turns autocommit off.
         self._has_read_only_session = False
         if connection.autocommit and connection.readonly:
             with connection.cursor(cursor_factory=import_module("psycopg2.extensions").cursor) as cursor:
@@ -201,7 +203,7 @@ class Psycopg2Driver(Psycopg3Driver):
 
 
 class AdaptedPsycopgDriver(Psycopg3Driver):
-    """Has an AsyncConnection, which SQLAlchemy lets blocking code use."""
+    """Drives psycopg's AsyncConnection through SQLAlchemy's blocking adapter."""
 
     def __init__(self, adapted: Any) -> None:
         super().__init__(adapted.driver_connection)

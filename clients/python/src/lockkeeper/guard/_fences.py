@@ -1,4 +1,4 @@
-"""The statements of the guard. A `Script` yields each one and is sent its rows, so it suits every library."""
+"""The guard's SQL. A `Script` yields each statement and is sent its rows, so it works with every library."""
 
 import re
 from collections.abc import Generator, Iterable, Sequence
@@ -12,7 +12,7 @@ Rows = Sequence[Sequence[Any]]
 Script = Generator[str, Rows]
 
 _READ_ONLY = "default_transaction_read_only"
-# The server is also writable if only the driver has begun this transaction as read-only.
+# True on a writable server, even if the driver began this transaction as read-only.
 _IS_WRITABLE = (
     "current_setting('transaction_read_only') = 'off' "
     f"or current_setting('{_READ_ONLY}') = 'off' and not pg_is_in_recovery()"
@@ -34,9 +34,9 @@ class Fenced(Protocol):
 class Fence(NamedTuple):
     """The keys of one name or permit in lockkeeper_fences.
 
-    Permit 0 of "ticket" and the lock "ticket#0" have the same name. So each kind also has a key of its own, and
-    ignores a token that the other kind has stored under the name. A token that neither has stored comes from the
-    procedure, and counts for both. For all other names, the three keys are the same.
+    Permit 0 of "ticket" and the lock "ticket#0" share a name. So each kind also has its own key, and ignores a token
+    that the other kind stored under the name. A token that neither kind stored comes from the SQL procedure, and counts
+    for both. For all other names, the three keys are the same.
     """
 
     name: str
@@ -52,7 +52,7 @@ def create_table(table_per_schema: bool) -> Script:
 
 
 class Fences:
-    """The rows of one lock. The scripts leave them locked until the transaction ends."""
+    """The fence rows of one lock. The scripts leave them locked until the transaction ends."""
 
     def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
         token = getattr(lock, "token", None)
@@ -68,29 +68,29 @@ class Fences:
         self._keys = {key for fence in self._fences for key in fence}
         self._token = token
         self.restoring: str | None = None
-        """The statement that undoes what `prepare` has done to the session."""
+        """The statement that undoes the session setting made by `prepare`, or None."""
         idle_ms = to_ms("idle_timeout", idle_timeout, 0.001, DAY)
         self._limit_idle = f"set local idle_in_transaction_session_timeout = {idle_ms}"
 
     def prepare(self, backend_pid: int) -> Script:
-        """Runs in a transaction of its own, before that of the work."""
+        """Stores the token. Runs in its own transaction, before the work's."""
         yield "set transaction isolation level read committed"
-        # The work's transaction would override a read-only server's default. Here it has no token, and can't store one.
+        # A read-only server returns no rows here, so the guard tries to store the token and fails before the work
+        # begins.
         stored = yield from self._read(f"and ({_IS_WRITABLE})")
         if all(stored.get(own) == self._token and name in stored for name, own, _ in self._fences):
             self._compare(stored)
         else:
             yield from self._raise_token()
-        # A block that ends our transaction past the gate then finds the session read-only. A pooler would pass the
-        # setting on to other clients, so it is left out if the process id that the driver knows is not the server's.
+        # Make the session read-only, so that a block that slips a commit past the gate can't write afterwards. Skip
+        # this behind a pooler (the process ids differ), which would pass the setting on to other clients.
         is_direct = f"pg_backend_pid() = {backend_pid} and current_setting('{_READ_ONLY}') = 'off'"
         reset, change = (f"set_config('{_READ_ONLY}', {value}, false)" for value in ("null", "'on'"))
         for default, _ in (yield f"select {reset}, {change} where {is_direct}"):
-            # A session that keeps a value of its own would not notice that its server is made read-only.
+            # Prefer `reset`: a session with its own value would not notice the server becoming read-only.
             self.restoring = f"reset {_READ_ONLY}" if default == "off" else f"set {_READ_ONLY} = off"
 
     def _raise_token(self) -> Script:
-        """Stores the token unless a greater one is stored, and checks it."""
         yield self._limit_idle
         if len(self._keys) > len(self._fences):
             yield _store(self._keys, 0)
@@ -118,7 +118,7 @@ class Fences:
         self._compare((yield from self._read()))
 
     def _compare(self, stored: dict[str, int]) -> None:
-        """Passes only if each fence has exactly this token."""
+        """Raises unless each fence has exactly this token."""
         for fence in self._fences:
             shared, own, other = (stored.get(key, -1) for key in fence)
             newest = shared if shared > other else own
@@ -137,7 +137,7 @@ class Fences:
 
 
 def _store(keys: Iterable[str], token: int) -> str:
-    """Sorts the keys, so that transactions on several of them can't deadlock."""
+    """Builds the upsert that raises tokens. The keys are sorted, so that transactions can't deadlock."""
     rows = ", ".join(f"({_literal(key)}, {token})" for key in sorted(keys))
     return (
         f"insert into lockkeeper_fences (name, token) values {rows} "
@@ -146,5 +146,5 @@ def _store(keys: Iterable[str], token: int) -> str:
 
 
 def _literal(text: str) -> str:
-    """Each library has its own placeholders. Hex works with all, and needs no escaping."""
+    """Encodes the text as a hex literal, which needs no escaping and avoids each library's own placeholder syntax."""
     return f"convert_from(decode('{text.encode().hex()}', 'hex'), 'UTF8')"

@@ -5,13 +5,13 @@ from collections.abc import Iterator
 
 from .._errors import InvalidError
 
-# A line comment, a string, a quoted name, the beginning of a block comment, a word, or a semicolon.
+# Matches a line comment, a string, a quoted name, the start of a block comment, a word, or a semicolon.
 _LEXEME = re.compile(
     r"""--[^\n\r]*|[eE]'(?:[^'\\]|\\.|'\s*')*'|'[^']*'|"[^"]*"|(\$(?!\d)\w*\$).*?\1|/\*|(?P<word>\w[\w$]*|;)""",
     re.DOTALL,
 )
 _COMMENT_MARK = re.compile(r"/\*|\*/")
-# The "end" of a function's body is not a statement.
+# Matches a function body, whose "end" must not count as ending the transaction.
 _FUNCTION_BODY = re.compile(r" begin atomic (?:.*?; )??end ")
 _ENDING = re.compile(
     r"; (commit|end|abort|prepare transaction|rollback(?! (?:work |transaction )?to )|close (?:all|lockkeeper_guard)) "
@@ -19,7 +19,7 @@ _ENDING = re.compile(
 
 
 class Gate:
-    """After one refusal, all further statements fail. So does the block, even if it has caught the error."""
+    """Checks a block's statements. After one refusal, all later statements and the block itself fail."""
 
     def __init__(self) -> None:
         self._refusal = ""

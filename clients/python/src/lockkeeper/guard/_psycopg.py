@@ -45,7 +45,9 @@ class Psycopg2(_Psycopg):
 
     @contextmanager
     def begin(self) -> Iterator[None]:
-        """The caller may be inside `with connection`, which can't be nested. The clean-up rolls back."""
+        """Avoids `with connection`, which the caller may already be in and which can't be nested. `clean_up` rolls
+        back.
+        """
         self._connection.autocommit = False
         yield
         self._connection.commit()
@@ -57,7 +59,7 @@ class Psycopg2(_Psycopg):
 
 
 class AsyncPsycopg:
-    """Takes the steps of `Adapter` with an AsyncConnection."""
+    """The counterpart of `Adapter` for psycopg's AsyncConnection."""
 
     def __init__(self, connection: Any) -> None:
         self._driver, self._connection = Psycopg3Driver(connection), connection

@@ -29,10 +29,10 @@ class SqlAlchemyConnection(Adapter):
     def begin_work(self, attempt: Attempt) -> Iterator[None]:
         self._driver.make_read_only()
         try:
-            # This must come before the queries of the application's listeners for the beginning of a transaction.
+            # Use the driver, so that this runs before any query from the application's "begin" listeners.
             self._driver.execute(READ_WRITE)
         except BaseException:
-            self.discard()  # SQLAlchemy does the same when one of its own statements is interrupted.
+            self.discard()
             raise
         with self.begin():
             yield
@@ -72,7 +72,7 @@ class SqlAlchemySession(SqlAlchemyConnection):
     @contextmanager
     def connected(self) -> Iterator[None]:
         bind = self._session.get_bind()
-        if bind.dialect.is_async:  # There, the use of an expired attribute raises instead of loading it.
+        if bind.dialect.is_async:  # With asyncio, expired attributes do not reload by themselves.
             states = map(import_module("sqlalchemy").inspect, self._session)
             self._loaded = [(state.object, set(state.attrs.keys()) - state.unloaded) for state in states]
         self._is_from_pool = not is_a(bind, "sqlalchemy.engine.Connection")
@@ -89,7 +89,7 @@ class SqlAlchemySession(SqlAlchemyConnection):
     def gated(self, gate: Gate) -> Iterator[None]:
         def check(_session: object, _transaction: object, connection: Any) -> None:
             if connection is not self._connection:
-                connection.invalidate()  # The session keeps it even if the block catches the error.
+                connection.invalidate()  # The block may catch the error, so make the connection unusable.
                 gate.refuse("the session has used a second connection, which is not fenced; use another session for it")
 
         self._read_objects_again()
@@ -98,17 +98,15 @@ class SqlAlchemySession(SqlAlchemyConnection):
             self._session.flush()
 
     def _read_objects_again(self) -> None:
-        """The session may have loaded them while an earlier holder could still change their rows."""
+        """Reloads the session's objects, because an earlier holder may have changed their rows since."""
         self._session.expire_all()
         for instance, attributes in self._loaded:
             if attributes:
-                with suppress(import_module("sqlalchemy.exc").InvalidRequestError):  # The row is deleted.
+                with suppress(import_module("sqlalchemy.exc").InvalidRequestError):  # The row was deleted.
                     self._session.refresh(instance, attributes)
 
 
 class AsyncSqlAlchemy:
-    """Runs a blocking adapter through `run_sync`."""
-
     def __init__(self, target: Any, adapter: Callable[[Any], Adapter]) -> None:
         self._run_sync = target.run_sync
         self._adapter = adapter

@@ -13,23 +13,23 @@ from ._fences import Fenced, Fences, Rows, Script, create_table
 from ._gate import Gate
 
 READ_WRITE = "set transaction read write"
-# The database refuses a commit with these states: after a conflict, or for a deferred constraint or trigger.
+# SQLSTATE prefixes that prove that a commit failed: a conflict, or a deferred constraint or trigger.
 _REFUSED_COMMIT = ("40001", "40P01", "22", "23", "P0")
 _NO_SUCH_CURSOR = "34000"
 _READ_ONLY = "25006"
-# A standby refuses the level serializable with this state, which also stands for any other missing feature.
+# A standby refuses serializable isolation with this SQLSTATE, which also covers any other unsupported feature.
 _NOT_SUPPORTED = "0A000"
 
 
 def check_usable(*, is_in_transaction: bool, database: str = "postgresql") -> None:
     if database != "postgresql":
         raise InvalidError(f"the guard works with PostgreSQL, not with {database}")
-    if is_in_transaction:  # An earlier holder could still change what it has read.
+    if is_in_transaction:  # Earlier reads were not fenced.
         raise InvalidError("the connection is in a transaction; commit it or roll it back before the guard begins")
 
 
 class Attempt:
-    """Knows how far a guarded transaction has come, and adds that to its exception."""
+    """Tracks a guarded transaction's progress, and adds the outcome to its exception."""
 
     def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
         self.fences = Fences(lock, idle_timeout)
@@ -40,7 +40,7 @@ class Attempt:
 
     @property
     def restoring(self) -> str | None:
-        """The statement that the session still needs. The transaction of the work ends with it."""
+        """The statement still needed to restore the database session. A committed transaction has already run it."""
         return None if self.is_committed else self.fences.restoring
 
     def __enter__(self) -> Attempt:
@@ -52,10 +52,10 @@ class Attempt:
         if report := self._report(error):
             if isinstance(error, Exception):
                 raise report from error
-            raise error from report  # A cancellation must stay one.
+            raise error from report  # Keep a cancellation's exception type.
         is_foreign = isinstance(error, Exception) and not isinstance(error, LockkeeperError)
         if is_foreign and not self._failures.may_have_taken_effect(error):
-            self._lock.assert_held()  # A holder that was frozen finds its connection closed, and needs to know why.
+            self._lock.assert_held()  # A frozen holder only sees a closed connection, so report the lost lock.
 
     def _report(self, error: BaseException) -> LockkeeperError | None:
         if self.is_committed:
@@ -69,7 +69,7 @@ class Attempt:
 
 
 def _is_read_only(error: BaseException, attempt: Attempt | None) -> bool:
-    """Returns True if the server takes no writes, as an old primary after a failover."""
+    """True if the error means that the server is read-only, such as an old primary after a failover."""
     state = _sql_state(error)
     return state == _READ_ONLY or (state == _NOT_SUPPORTED and not (attempt and attempt.has_work_started))
 
@@ -82,7 +82,7 @@ def _sql_state(error: BaseException) -> str:
 
 @contextmanager
 def quietly() -> Iterator[None]:
-    """A failed clean-up must not hide the outcome of the transaction, but an interruption must reach the caller."""
+    """Suppresses cleanup errors, which would hide the transaction's outcome, except those from a signal handler."""
     try:
         yield
     except Exception as error:
@@ -91,15 +91,16 @@ def quietly() -> Iterator[None]:
 
 
 class Adapter(ABC):
-    """Runs the guard on the connection of one blocking library.
+    """Runs the guard on a blocking library's connection.
 
-    The connection stays open only if `clean_up` has finished, so no pool gets it with a transaction or a setting.
+    The connection is discarded unless `clean_up` succeeds, so no pool gets it back with an open transaction or a
+    changed setting.
     """
 
     _driver: Driver
     _is_clean = False
     _is_from_pool = False
-    """True if the guard itself has taken the connection from a pool, so that the caller can't replace it."""
+    """True if the guard itself took the connection from a pool, and so must discard it after a failover."""
 
     def install(self, table_per_schema: bool) -> None:
         with self._borrowed(None), self.begin():
@@ -119,7 +120,7 @@ class Adapter(ABC):
                 attempt.gate.check()
                 self._run(fences.after_work())
                 attempt.is_committing = True
-            attempt.is_committed = attempt.is_committing  # psycopg swallows its Rollback.
+            attempt.is_committed = attempt.is_committing  # Stays False if the block raised psycopg's Rollback.
 
     def clean_up(self, attempt: Attempt | None) -> None:
         if not self._is_clean and self.has_connection():
@@ -127,11 +128,10 @@ class Adapter(ABC):
                 self._is_clean = self._driver.restore(attempt.restoring if attempt else None)
 
     def connected(self) -> AbstractContextManager[object]:
-        """Keeps one connection for several transactions. From then on, `_driver` has it."""
+        """Holds one connection across several transactions, and makes it available as `_driver`."""
         return nullcontext()
 
     def has_connection(self) -> bool:
-        """False if the library has given up the connection of `_driver`."""
         return True
 
     def discard(self) -> None:
@@ -144,11 +144,11 @@ class Adapter(ABC):
 
     @abstractmethod
     def begin_work(self, attempt: Attempt) -> AbstractContextManager[object]:
-        """Runs a transaction that may write. If the block ends it, the driver's next one is read-only."""
+        """Runs a transaction that may write. If the block ends it, the driver's next transaction is read-only."""
 
     @abstractmethod
     def gated(self, gate: Gate) -> AbstractContextManager[object]:
-        """Passes the statements of the block through the gate."""
+        """Passes the block's statements through the gate."""
 
     @abstractmethod
     def execute(self, statement: str) -> Rows: ...

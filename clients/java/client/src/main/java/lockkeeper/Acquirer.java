@@ -9,22 +9,22 @@ import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 
-/** Acquires the claims of a keeper with regard to the transactions of the calling thread. */
+/** Acquires a keeper's claims, and reuses the locks that the calling thread's transactions keep. */
 final class Acquirer {
-  /** A wait that may be a part of a deadlock which the cluster cannot see ends after this time. */
+  /** The limit for a wait that may be part of a deadlock that the cluster cannot see. */
   private static final long SUSPECT_WAIT_MS = 20_000;
 
   private final Keeper keeper;
   final HoldObserver observer = HoldObserver.load();
 
-  @SuppressWarnings("ThreadLocalUsage") // A program has few keepers.
+  @SuppressWarnings("ThreadLocalUsage") // A program has only a few keepers.
   private final ThreadLocal<KeptLocks> keptByThread = new ThreadLocal<>();
 
   Acquirer(Keeper keeper) {
     this.keeper = keeper;
   }
 
-  /** Returns null if the claim was not granted within its limit. */
+  /** Returns null on a timeout. */
   Held acquire(AcquireRequest wanted, LocalOptions options) throws InterruptedException {
     try {
       if (Thread.interrupted()) throw new InterruptedException();
@@ -46,7 +46,7 @@ final class Acquirer {
     if (!awaitOwnHandles(wanted, kept)) return null;
     for (var shared : kept.sharedBefore(wanted)) {
       var request = partOf(wanted, shared.request.getNamesList(), kept, beganMs);
-      // A refusal after the upgrade would have cost the shared claim.
+      // Check before the upgrade, because a later refusal would cost the shared claim.
       if (!transactions.isEmpty()) observer.requireNoSnapshot(wanted.getNamesList());
       if (!upgrade(shared, request, options, kept, rows)) return null;
     }
@@ -67,7 +67,6 @@ final class Acquirer {
     return deliver(held, kept, transactions);
   }
 
-  /** Returns the request for these names, with what is left of the wait. */
   private static AcquireRequest partOf(
       AcquireRequest wanted, List<String> names, KeptLocks kept, long beganMs) {
     var request = wanted.toBuilder().clearNames().addAllNames(names);
@@ -78,8 +77,8 @@ final class Acquirer {
   }
 
   /**
-   * Makes a kept shared claim exclusive. If the cluster cannot do that, this frees it, so that the
-   * caller queues. Returns false if the wait has reached its limit.
+   * Upgrades a kept shared claim to exclusive. If that is impossible, frees the claim, so that the
+   * caller can queue. Returns false on a timeout.
    */
   private boolean upgrade(
       Grant shared,
@@ -88,7 +87,7 @@ final class Acquirer {
       KeptLocks kept,
       BooleanSupplier rows)
       throws InterruptedException {
-    // A handle of its other names, or of an outer reentrant block, needs this very claim.
+    // An upgrade would replace a claim that an open handle still needs.
     if (!kept.isOnlyKept(shared) || isReentered(shared)) {
       kept.free(shared);
       return true;
@@ -103,7 +102,7 @@ final class Acquirer {
         kept.free(shared);
         return true;
       }
-      // The upgrade may have been granted, and its cancellation has then released both claims.
+      // The upgrade may have been granted, and cancelling it then released both claims.
       var _ = shared.release(0);
       throw error;
     }
@@ -122,15 +121,17 @@ final class Acquirer {
     }
   }
 
-  /** The work that has the key may wait for a lock or a row of this thread. */
+  /**
+   * Acquires a key of {@link Once}, whose holder may be waiting for this thread's locks or rows.
+   */
   Grants.Reply acquireKey(Session session, AcquireRequest wanted, LocalOptions options)
       throws InterruptedException {
     return send(session, wanted, options, keptLocks(false), observer.watchRows());
   }
 
   /**
-   * Returns a handle if this thread keeps all the names and may have them now, or else null. An
-   * exclusive request that cannot wait here for an upgrade frees the shared claims before it.
+   * Returns a handle without waiting if this thread keeps all the names and may reuse them, or else
+   * null. An exclusive request first frees the kept shared claims on its names.
    */
   Held takeIfKept(Session session, AcquireRequest wanted, LocalOptions options) {
     var kept = keptLocks(false);
@@ -140,7 +141,9 @@ final class Acquirer {
     return kept.takeAgain(session, wanted, options, null);
   }
 
-  /** A transaction also keeps a lock that was taken before it began, or by another thread. */
+  /**
+   * Lets the open transactions keep the lock, even if it was taken earlier or by another thread.
+   */
   void onReleasing(Held held, long cooldownMs) {
     if (!held.options.isObserved() || !isLock(held.request) || held.hasLeft()) return;
     try {
@@ -151,12 +154,12 @@ final class Acquirer {
       for (var each : transactions) kept.keep(each, held);
       if (kept != null) kept.coolDown(held, cooldownMs);
     } catch (Error error) {
-      // Nobody would release the claim.
+      // End the session, or the claim would never be released.
       throw held.grant.session.fail(error);
     }
   }
 
-  /** Returns null if the thread keeps no lock, unless it is about to. */
+  /** Returns this thread's kept locks. If there are none, returns null unless {@code isNeeded}. */
   KeptLocks keptLocks(boolean isNeeded) {
     var kept = keptByThread.get();
     if (kept != null && !kept.isEmpty()) return kept;
@@ -165,7 +168,7 @@ final class Acquirer {
     return keptByThread.get();
   }
 
-  /** Another thread may release the handle, as at the end of a stage. */
+  /** Waits until this thread may reuse the kept names. Returns false on a timeout. */
   private boolean awaitOwnHandles(AcquireRequest wanted, KeptLocks kept)
       throws InterruptedException {
     long endMs = BootClock.nowMs() + (isLimited(wanted) ? wanted.getWaitMs() : SUSPECT_WAIT_MS);
@@ -177,7 +180,10 @@ final class Acquirer {
     return true;
   }
 
-  /** The last two arguments may be null. */
+  /**
+   * Sends the acquire, and limits a wait that may be a deadlock. The last two arguments may be
+   * null.
+   */
   private Grants.Reply send(
       Session session,
       AcquireRequest wanted,
@@ -199,7 +205,7 @@ final class Acquirer {
     return session.grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit);
   }
 
-  /** The first grant of a reentrant claim has been checked, or was taken around the transaction. */
+  /** Skips a reentered claim, whose first grant was already checked or preceded the transaction. */
   private void requireNoSnapshot(Held held) {
     if (!isExclusive(held.request)) return;
     synchronized (held.grant.session) {

@@ -3,11 +3,11 @@ package lockkeeper;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The host and the port of a node. An IPv6 address has no brackets here. */
+/** A node's host and port. An IPv6 host is stored without brackets. */
 record Address(String host, int port) {
   private static final Pattern WORD = Pattern.compile("[^\\s,;\"']+");
 
-  /** Reads a list as people write it, or a JSON array. */
+  /** Parses a JSON array, or a list separated by commas, semicolons or spaces. */
   static List<Address> parseAll(String text) {
     var addresses =
         WORD.matcher(text)

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 
-/** Checks what callers pass, by the limits of the contract. */
+/** Validates arguments against the limits of the protocol. */
 final class Arguments {
   static final int NAME_BYTES_MAX = 512;
   static final int LABEL_BYTES_MAX = 256;
@@ -41,7 +41,7 @@ final class Arguments {
     byte[] bytes = present(what, text).getBytes(UTF_8);
     if (bytes.length > bytesMax)
       throw invalid(what + " has " + bytes.length + " bytes; the limit is " + bytesMax);
-    // Java would send a question mark, so two names could become the same.
+    // Java encodes a lone surrogate as "?", so two names could collide.
     if (!new String(bytes, UTF_8).equals(text))
       throw invalid(what + " has half of a surrogate pair");
     return text;
@@ -53,7 +53,7 @@ final class Arguments {
     return count;
   }
 
-  /** Rounds up, because 0 has a meaning of its own. */
+  /** Rounds up, so that a short duration does not become 0, which has a special meaning. */
   static long millis(String what, Duration time, long minMs, long maxMs) {
     if (present(what, time).compareTo(Duration.ofMillis(minMs)) < 0
         || time.compareTo(Duration.ofMillis(maxMs)) > 0) {

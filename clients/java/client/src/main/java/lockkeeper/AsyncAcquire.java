@@ -10,8 +10,8 @@ import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 
 /**
- * An acquire that blocks no thread. Its future belongs to the application, so the default executor
- * of {@link CompletableFuture} completes it, and no thread of the keeper.
+ * An acquire that blocks no thread. Its future runs application code, so it is completed on the
+ * default executor of {@link CompletableFuture}, never on a keeper's thread.
  */
 final class AsyncAcquire<T> {
   private final CompletableFuture<T> result = new CompletableFuture<>();
@@ -25,7 +25,7 @@ final class AsyncAcquire<T> {
     this.toResult = toResult;
   }
 
-  /** The function gets null if the claim was not granted in time. */
+  /** Starts an acquire. {@code toResult} receives null if the claim was not granted in time. */
   static <T> CompletableFuture<T> start(
       Keeper keeper, AcquireRequest wanted, LocalOptions options, Function<Held, T> toResult) {
     Session session;
@@ -47,7 +47,9 @@ final class AsyncAcquire<T> {
     }
   }
 
-  /** The lock outlives a result that is cancelled during the work, because the work goes on. */
+  /**
+   * Runs the work under the lock. Cancelling the result does not release the lock of running work.
+   */
   @SuppressWarnings("FutureReturnValueIgnored") // Each step passes its outcome to the result.
   static <T> CompletableFuture<T> runUnder(
       CompletableFuture<Held> acquired, Function<Held, ? extends CompletionStage<T>> work) {
@@ -75,9 +77,8 @@ final class AsyncAcquire<T> {
   }
 
   /**
-   * Holds the lock until the stage has completed, and returns a stage that completes after the
-   * release. So a caller who cancels that frees nothing. Returns null if the stage is complete
-   * already.
+   * Holds the lock until the stage completes, and returns a stage that completes after the release.
+   * Cancelling the returned stage releases nothing. Returns null if the stage is already complete.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // Each step passes its outcome to the result.
   static <T> CompletionStage<T> holdUntilComplete(Held held, CompletionStage<T> stage) {
@@ -94,7 +95,7 @@ final class AsyncAcquire<T> {
     var result = new CompletableFuture<T>();
     ended.whenComplete((value, failure) -> finish(held, result, value, failure));
     if (stage.getClass() == CompletableFuture.class) return result;
-    // The caller may expect the class of the stage, which only the stage itself can create.
+    // The caller may expect the stage's own class, so derive the result from the stage.
     var derived = stage.handle((value, failure) -> result).thenCompose(next -> next);
     if (stage.getClass().isInstance(derived)) return derived;
     held.onLost(error -> Reports.warn(error.getMessage()));
@@ -147,7 +148,9 @@ final class AsyncAcquire<T> {
     request.granted.whenCompleteAsync((reply, failure) -> deliver());
   }
 
-  /** It runs for the reply, and again at the end of the session, in case memory has run out. */
+  /**
+   * Runs on the reply, and again when the session ends, in case the first run ran out of memory.
+   */
   private void deliver() {
     try {
       if (session.isOver()) throw session.ended.join().forCaller();

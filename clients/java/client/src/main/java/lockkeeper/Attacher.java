@@ -7,10 +7,7 @@ import lockkeeper.v1.NodeRole;
 import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.Welcome;
 
-/**
- * Opens a session, and moves it to the leader or away from a bad node. It runs in a thread of its
- * own.
- */
+/** The thread that opens a session, and moves it to the leader or away from a failing node. */
 final class Attacher implements Runnable {
   private final Session session;
   private final Settings.Chosen settings;
@@ -19,8 +16,8 @@ final class Attacher implements Runnable {
   private int failures;
 
   /**
-   * This hello has timed out while no node was attached. On slow disks, its welcome comes before
-   * that of any later one. If it fails, nothing follows.
+   * An attachment whose hello timed out while no node was attached, or null. It stays open, because
+   * on slow disks its welcome arrives before that of any retry. Its failure is ignored.
    */
   private Attachment overdue;
 
@@ -37,7 +34,7 @@ final class Attacher implements Runnable {
       while (session.awaitNeedToMove()) {
         int leaderId = session.takeLeaderToTry();
         failures = attach(route.next(leaderId), leaderId != 0) ? 0 : failures + 1;
-        // The end of the session also ends an overdue hello.
+        // Wake up early for the overdue welcome, which also fails when the session ends.
         var news = overdue == null ? session.ended : overdue.welcome;
         Waits.isDone(news, Math.min(Waits.pauseMs(failures), settings.ttlMs() / 20));
       }
@@ -80,13 +77,17 @@ final class Attacher implements Runnable {
     }
   }
 
-  /** An open session may outlast a cause such as a file of tokens that is being replaced. */
+  /**
+   * Ends the session if the error is final. An open session survives errors such as a bad token.
+   */
   private void endIfFinal(LockkeeperException error) {
     if (error.endsSession()) session.end(LockkeeperException.unavailable(error.getMessage()));
     else if (!session.isOpen() && error.code() != ErrorCode.UNAVAILABLE) session.end(error);
   }
 
-  /** The error is transient if another cluster may have refused the hello for good. */
+  /**
+   * Returns the welcome. A refusal that may come from another cluster becomes a transient error.
+   */
   private Welcome welcomeOf(Attachment attachment) throws InterruptedException {
     try {
       return Waits.resultNow(attachment.welcome);
@@ -108,7 +109,7 @@ final class Attacher implements Runnable {
           .mismatch(status.getClusterId(), status.getTopology())
           .orElse(refusal);
     } catch (LockkeeperException error) {
-      // A cluster in which this client has no role does not know its session either.
+      // A cluster that denies this client access cannot have its session, so the refusal stands.
       if (error.isDenial() && !refusal.endsSession()) return refusal;
       return LockkeeperException.unavailable(
           "a node of an unknown cluster refuses at this learned address ("
@@ -118,7 +119,7 @@ final class Attacher implements Runnable {
     }
   }
 
-  /** Returns at the reply, at the limit, or as soon as the overdue hello is welcomed. */
+  /** Sends the hello, and waits for its reply, the timeout, or the overdue welcome. */
   private void greet(Attachment attachment) throws InterruptedException {
     var overtaken = new CompletableFuture<Welcome>();
     if (overdue != null) {
@@ -138,7 +139,9 @@ final class Attacher implements Runnable {
     Waits.isDone(CompletableFuture.anyOf(attachment.welcome, overtaken), limitMs());
   }
 
-  /** This also discards an overdue hello that has failed, or that has used up half of the TTL. */
+  /**
+   * Returns whether the overdue hello was welcomed. Discards it after a failure or half the TTL.
+   */
   private boolean isOverdueWelcomed() {
     if (overdue == null) return false;
     boolean hasFailed = overdue.hasEnded() || overdue.welcome.isCompletedExceptionally();
@@ -153,14 +156,14 @@ final class Attacher implements Runnable {
   }
 
   /**
-   * A node that has lost its disk may have founded a second cluster, which would grant the same
-   * locks.
+   * Throws if another known address is in a different cluster with the same name. A node that lost
+   * its disk may have founded one, which would grant the same locks.
    */
   private void refuseRival(Address address, Welcome welcome, String authorization)
       throws InterruptedException {
     var advertised = welcome.getTopology().getMembers(0).getClientAddress();
     for (var other : route.all()) {
-      // The node's own address may lead elsewhere from here, and is checked when it is used.
+      // Skip the node's advertised address, which may lead elsewhere and is checked on use.
       boolean isOwn = other.toString().equals(advertised) && !route.expectedAt(other).isAny();
       if (isOwn || other.equals(address)) continue;
       if (!isRival(welcome, statusOf(other, authorization))) continue;
@@ -181,7 +184,6 @@ final class Attacher implements Runnable {
     return status.getClusterId().equals(welcome.getClusterId()) && (isFoundedApart || leadsApart);
   }
 
-  /** Returns an empty status if the node does not reply, which proves nothing. */
   private GetStatusResponse statusOf(Address address, String authorization)
       throws InterruptedException {
     var connection = session.newConnection(address);

@@ -21,7 +21,7 @@ final class Attachment implements NodeConnection.Listener {
   final NodeConnection connection;
   final ClusterIdentity expected;
 
-  /** This fails if another cluster than the expected one sends it. */
+  /** Fails if the node refuses the hello or belongs to an unexpected cluster. */
   final CompletableFuture<Welcome> welcome = new CompletableFuture<>();
 
   private final Session session;
@@ -32,7 +32,7 @@ final class Attachment implements NodeConnection.Listener {
   private long renewalSeq;
   private long renewalSentMs = NEVER;
 
-  /** This is when the oldest request since the node's last frame was sent. */
+  /** When the first request after the node's last frame was sent. */
   private long requestSentMs = NEVER;
 
   private boolean isRefusing;
@@ -86,10 +86,7 @@ final class Attachment implements NodeConnection.Listener {
     if (requestSentMs == NEVER) requestSentMs = BootClock.nowMs();
   }
 
-  /**
-   * An acquire may rightly wait, but a renewal may not. So a renewal also shows whether a silent
-   * node works.
-   */
+  /** Renews when due, or to probe a silent node: unlike an acquire, a renewal never has to wait. */
   void renewIfDue(Lease lease, long nowMs) {
     if (renewalSentMs != NEVER || !(lease.needsRenewal(nowMs) || nowMs >= requestSentMs + PROBE_MS))
       return;
@@ -116,7 +113,10 @@ final class Attachment implements NodeConnection.Listener {
     isRefusing = false;
   }
 
-  /** All nodes may be busy, so a young stream stays. */
+  /**
+   * Marks the node as refusing. A new stream is exempt, so that a busy cluster causes no constant
+   * moves.
+   */
   void onRefused() {
     isRefusing |= BootClock.nowMs() >= helloSentMs + 4 * silenceMs;
   }
@@ -138,7 +138,7 @@ final class Attachment implements NodeConnection.Listener {
   public void onEnd(LockkeeperException reason) {
     hasEnded = true;
     welcome.completeExceptionally(reason);
-    // The attacher judges the refusal of a hello, because another cluster may have sent it.
+    // The attacher handles a refused hello, because the refusal may come from another cluster.
     if (!welcome.isCompletedExceptionally()) session.onStreamEnded(reason);
   }
 }

@@ -9,9 +9,7 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.ReleaseRequest;
 
-/**
- * One caller's claim on work whose outcome the cluster records, which knows it by a random number.
- */
+/** One caller's claim on work whose outcome the cluster records under a random run number. */
 abstract class Attempt {
   @FunctionalInterface
   interface Asking {
@@ -22,15 +20,15 @@ abstract class Attempt {
   final AcquireRequest request;
   private final long patienceMs;
 
-  /** The name was last asked for in this session. */
+  /** The session of the latest acquire. */
   Session session;
 
   Held held;
 
-  /** This is the reason if the outcome is recorded while the work still runs. */
+  /** Why the run was given up while its work was still running, or null. */
   volatile String loss;
 
-  /** It tries to record an outcome for {@code patienceMs}. */
+  /** {@code patienceMs} limits the retries of recording an outcome. */
   Attempt(Keeper keeper, AcquireRequest.Builder request, long patienceMs) {
     this.keeper = keeper;
     this.request = request.setRun(SessionKeys.draw()).build();
@@ -38,8 +36,8 @@ abstract class Attempt {
   }
 
   /**
-   * Returns a response without a token, or null if the work may begin. A grant records that the
-   * work has begun, so one that may not reach its caller is withdrawn.
+   * Returns null if the work may begin, or else the response with a stored result or a report. A
+   * grant marks the work as begun, so a grant that may not reach the caller is withdrawn.
    */
   final AcquireResponse take(Asking asking) throws InterruptedException {
     for (boolean isReserved = false; ; ) {
@@ -59,7 +57,7 @@ abstract class Attempt {
         withdraw();
         throw interrupt;
       } catch (LockkeeperException error) {
-        // The stored result that was the reply has expired.
+        // The reply was a stored result that has since expired, so ask again.
         if (error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) continue;
         if (isReserved || !error.isRefusal()) withdraw();
         throw error;
@@ -80,7 +78,6 @@ abstract class Attempt {
     return error instanceof NotDoneException && !Outcome.reportsEffect(error);
   }
 
-  /** Returns whether the outcome was recorded in time. */
   final boolean finish(FinishRequest.Builder outcome, long waitMs) {
     var recorded = record(outcome);
     try {
@@ -92,7 +89,7 @@ abstract class Attempt {
     return recorded.getNow(false);
   }
 
-  /** In an outage, this goes on without the caller. */
+  /** Records the outcome in a new thread, which keeps retrying through an outage. */
   final CompletableFuture<Boolean> record(FinishRequest.Builder outcome) {
     var recorded = new CompletableFuture<Boolean>();
     if (held != null) held.grant.isRecording = loss == null;
@@ -114,7 +111,6 @@ abstract class Attempt {
     return recorded;
   }
 
-  /** Keeps trying until the keeper is closed or the patience has run out. */
   private boolean keepRecording(FinishRequest.Builder finish) throws InterruptedException {
     long endMs = BootClock.nowMs() + patienceMs;
     finish.setKey(request.getNames(0)).setRun(request.getRun());
@@ -123,10 +119,10 @@ abstract class Attempt {
     do {
       try {
         var current = session.isOver() ? keeper.session() : session;
-        // The acquire may still arrive.
+        // The old session's acquire may still arrive, so the finish must wait for its end.
         if (!current.equals(session) && held == null) finish.setAfterSession(session.id());
         CompletableFuture<NumberedReply> reply;
-        // A closed keeper ends its session when it has neither a grant nor a request.
+        // Hold the monitor, or a closed keeper could end its session between these two steps.
         synchronized (current) {
           if (held != null && current.equals(session)) wasHeld |= endGrant();
           reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));

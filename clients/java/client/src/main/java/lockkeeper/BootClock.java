@@ -18,7 +18,7 @@ final class BootClock {
   private BootClock() {}
 
   static long nowMs() {
-    // nanoTime stands still during a suspend, and the wall clock does not.
+    // Detect a suspend: nanoTime stops during it, but the wall clock does not.
     if (Math.abs(System.currentTimeMillis() - awakeMs() - skewMs) > JUMP_MS) onJump();
     return awakeMs() + suspendedMs;
   }

@@ -9,7 +9,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Supplier;
 
-/** A call whose responses one thread waits for. */
+/** A call to a node. One thread waits for its responses. */
 final class Call<T> implements AutoCloseable {
   private final BlockingQueue<Supplier<T>> responses = new LinkedBlockingQueue<>();
   private final NodeConnection connection;

@@ -22,17 +22,17 @@ public final class Claim {
     this.options = options;
   }
 
-  /** Asks for up to 64 names, which are granted at once and to nobody else. */
+  /** Returns an exclusive claim on up to 64 names, which are granted together. */
   public static Claim exclusive(String... names) {
     return new Claim(requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, names));
   }
 
-  /** Asks for up to 64 names, which other shared claims may hold too. */
+  /** Returns a claim on up to 64 names that other shared claims may hold too. */
   public static Claim shared(String... names) {
     return new Claim(requestFor(ClaimMode.CLAIM_MODE_SHARED, names));
   }
 
-  /** Asks for some permits of a semaphore. All its users must give the same capacity. */
+  /** Returns a claim on permits of a semaphore. All its users must give the same capacity. */
   public static Claim permits(String name, int permits, int capacity) {
     return new Claim(
         requestFor(ClaimMode.CLAIM_MODE_PERMITS, name)
@@ -59,17 +59,17 @@ public final class Claim {
   }
 
   /**
-   * Returns a claim that is lost when it has been held for this long since its grant, or since the
-   * last {@link Held#reportProgress}. The client then frees its names after the lock delay. The
-   * limit ends with the release of the handle, also if a transaction keeps the lock.
+   * Returns a claim that is lost this long after its grant or the last {@link Held#reportProgress}.
+   * The client then frees its names after the lock delay. Releasing the handle ends the limit, even
+   * if a transaction keeps the lock.
    */
   public Claim withMaxHold(Duration time) {
     return new Claim(request.toBuilder(), options.withMaxHold(time));
   }
 
   /**
-   * Returns a claim for this task of the keeper. If its tasks would wait for each other in a
-   * circle, the claim is refused with {@link ErrorCode#DEADLOCK}.
+   * Returns a claim on behalf of the named task. If the keeper's tasks would wait for each other in
+   * a cycle, the claim is refused with {@link ErrorCode#DEADLOCK}.
    */
   public Claim withOwner(String owner) {
     return with(
@@ -78,14 +78,14 @@ public final class Claim {
   }
 
   /**
-   * Returns a claim that is granted at once, with the same token, if its owner holds the names
-   * already. They are free when all these handles are released. It needs {@link #withOwner}.
+   * Returns a claim that is granted at once, with the same token, if its owner already holds the
+   * names. The names stay held until every handle is released. Requires {@link #withOwner}.
    */
   public Claim reentrant() {
     return with(request.toBuilder().setReentrant(true));
   }
 
-  /** Returns a claim that is granted before those with a lower priority: from 0 to 255. */
+  /** Returns a claim with this priority, from 0 to 255. Higher priorities are granted first. */
   public Claim withPriority(int priority) {
     if (priority < 0 || priority > 255)
       throw Arguments.invalid("the priority is " + priority + "; it must be from 0 to 255");

@@ -4,12 +4,12 @@ import java.util.List;
 import lockkeeper.v1.ClaimState;
 
 /**
- * A claim that holds a name, waits for it, or is a member of it, as others see it.
+ * A claim that holds a name, waits for it, or is a member of it.
  *
- * @param id orders claims by their arrival
- * @param token is 0 while the claim waits
- * @param mode is exclusive, shared, permits, member or once
- * @param label is that of the claim, or else that of its session
+ * @param id increases in the order of arrival
+ * @param token the fencing token, or 0 while the claim waits
+ * @param mode exclusive, shared, permits, member or once
+ * @param label the claim's label, or else its session's
  */
 public record ClaimInfo(
     long id, long token, String mode, String value, String label, String owner) {

@@ -9,14 +9,14 @@ import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
 
 /**
- * Ends the session of a closed keeper, and frees no name that the program has not released. The
- * session's monitor guards it.
+ * Ends the session of a closed keeper without freeing names that the program still holds. Guarded
+ * by the session's monitor.
  */
 final class Closing {
-  /** A close waits this long for the releases of the holders that it has notified. */
+  /** How long a close waits for the notified holders to release. */
   private static final long WAIT_MS = 2_000;
 
-  /** A handle without work is renewed for this long after the close. */
+  /** How long after the close an unreleased handle with no running work is renewed. */
   private static final long RENEWS_MS = 300_000;
 
   private static final int REPORTED_MAX = 20;
@@ -50,7 +50,9 @@ final class Closing {
     return endIfUnused();
   }
 
-  /** Lets the session expire as after a crash, because a holder may still be at work. */
+  /**
+   * Lets the session expire after RENEWS_MS. It releases nothing, as a holder may still be active.
+   */
   void giveUpIfDue(long nowMs) {
     if (nowMs < renewsUntilMs || session.requests.size() > 0) return;
     if (session.grants.all().stream().allMatch(grant -> grant.work.isEmpty()))
@@ -77,7 +79,7 @@ final class Closing {
     return session.grants.all();
   }
 
-  /** The program has asked for the release of a handle that has a cooldown for the close. */
+  /** True for an idle grant that is a membership, an unused key, or marked by coolDownAtClose. */
   private static boolean endsAtClose(Grant grant) {
     return grant.work.isEmpty()
         && (grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER
@@ -85,7 +87,7 @@ final class Closing {
             || grant.cooldownAtCloseMs >= 0);
   }
 
-  /** The caller of the close writes this, because the process may end right after it. */
+  /** Logs in the calling thread, because the process may exit right after the close. */
   private void reportUnreleased(List<Grant> awaited) {
     List<Grant> left;
     synchronized (session) {
@@ -101,8 +103,8 @@ final class Closing {
   }
 
   /**
-   * Releases may carry a result or a cooldown, so the session is closed only after their replies.
-   * Otherwise it expires.
+   * Ends the session if it has no grants. Pending releases may carry a result or a cooldown, so the
+   * session is closed only after their replies, and is otherwise left to expire.
    */
   private boolean endIfUnused() {
     boolean isUnused;

@@ -4,20 +4,18 @@ import java.util.Optional;
 import lockkeeper.v1.Topology;
 
 /**
- * Tells clusters apart. An address that was only learned from a cluster may lead to another one
- * later, or on this machine, and that one would grant the same locks.
+ * Tells clusters apart. An address learned from one cluster may lead to another, which would grant
+ * the same locks.
  *
- * @param founding is 0 if it is not known
+ * @param founding the founding id, or 0 if unknown
  */
 record ClusterIdentity(String id, long founding) {
-  /** This accepts every cluster. */
   static final ClusterIdentity ANY = new ClusterIdentity("", 0);
 
   boolean isAny() {
     return id.isEmpty();
   }
 
-  /** Keeps the founding if a topology of the same cluster has none. */
   ClusterIdentity updated(String clusterId, Topology topology) {
     if (clusterId.equals(id) && !topology.hasFoundingId()) return this;
     return new ClusterIdentity(clusterId, topology.getFoundingId());

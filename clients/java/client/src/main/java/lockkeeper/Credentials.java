@@ -27,19 +27,18 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import lockkeeper.internal.Variables;
 
-/** Reads certificates and tokens from files, as people save them. */
+/** Reads certificates, keys and tokens from files. */
 final class Credentials {
   private static final Pattern PEM = Pattern.compile("-----BEGIN ([A-Z ]+)-----([^-]+)-----END");
   private static final char[] NO_PASSWORD = {};
 
   private Credentials() {}
 
-  /** Reads UTF-8, with or without a byte order mark. */
   static String readText(Path path) {
-    // Unlike a channel, this stream also works in an interrupted thread.
+    // FileInputStream, unlike a channel, works in an interrupted thread.
     try (var file = new FileInputStream(path.toFile())) {
       var text = UTF_8.newDecoder().decode(ByteBuffer.wrap(file.readAllBytes())).toString();
-      // UTF-16 without a mark is valid UTF-8, but has zeros.
+      // Reject UTF-16 without a byte order mark, which decodes as UTF-8 with NUL characters.
       if (text.contains("\0")) throw new CharacterCodingException();
       return text.replace("\ufeff", "");
     } catch (CharacterCodingException error) {
@@ -75,7 +74,7 @@ final class Credentials {
     }
   }
 
-  /** A client with a token needs neither a certificate nor a key. */
+  /** Loads the client certificate if there is one. A client with a token needs none. */
   private static KeyManager[] keysIn(Path directory) throws GeneralSecurityException, IOException {
     var store = emptyStore();
     if (Files.exists(directory.resolve("tls.crt")) || Files.exists(directory.resolve("tls.key"))) {
@@ -92,7 +91,7 @@ final class Credentials {
   }
 
   private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
-    // PKCS #12 would derive a key from the password for each connection.
+    // Use JKS, because PKCS #12 would run a key derivation for each connection.
     var store = KeyStore.getInstance("JKS");
     store.load(null, null);
     return store;
@@ -123,8 +122,7 @@ final class Credentials {
   }
 
   /**
-   * cert-manager writes keys without their algorithm, which Java needs. It is the first field of
-   * the public key.
+   * Converts a key as cert-manager writes it to PKCS #8, taking the algorithm from the public key.
    */
   private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
     int algorithmAt = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);

@@ -22,8 +22,7 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
 
 /**
- * Opens one socket to a node, and exchanges the preface. Any thread can end that with {@link
- * #close}.
+ * Opens one socket to a node and exchanges the preface. Any thread can abort with {@link #close}.
  */
 final class Dialer {
   private static final byte[] PREFACE = "LOCKKEEPER/1\r\n\r\n".getBytes(US_ASCII);
@@ -37,7 +36,7 @@ final class Dialer {
   private Socket plain;
   private boolean isClosed;
 
-  /** The limit applies to each wait, so that the time for loading classes does not count. */
+  /** {@code limitMs} applies to each wait separately, so that class loading does not count. */
   Socket dial(Address address, List<InetAddress> hosts, Supplier<SSLContext> tls, int limitMs)
       throws IOException {
     var context = tls == null ? null : tls.get();
@@ -55,7 +54,7 @@ final class Dialer {
     } catch (SocketTimeoutException silence) {
       throw new IOException("no reply within " + limitMs + " ms", silence);
     } catch (IOException error) {
-      // A node does not say why it refuses a certificate.
+      // A node does not say why it refuses a certificate, so check for expiry here.
       if (own != null) requireUnexpired((X509Certificate) own[0], error);
       throw new IOException(error.getMessage() + ": " + OTHER_PROTOCOL + "; " + MAY_BE_FULL, error);
     }
@@ -63,7 +62,7 @@ final class Dialer {
     return socket;
   }
 
-  /** Closes the socket below TLS, which never blocks. */
+  /** Closes the plain socket, because closing a TLS socket may block. */
   synchronized void close() {
     isClosed = true;
     try {
@@ -74,7 +73,7 @@ final class Dialer {
   }
 
   private Socket connect(List<InetAddress> hosts, int port, int limitMs) throws IOException {
-    // A name may lead to several nodes, of which the first one is frozen.
+    // Shuffle, so that one frozen node behind a DNS name does not get every attempt.
     Collections.shuffle(hosts);
     for (int k = 0; ; k++) {
       var socket = newSocket();

@@ -8,7 +8,7 @@ import lockkeeper.v1.ChangeKind;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.ClaimRole;
 
-/** Chooses one leader among the programs that stand under a name, in the order of their arrival. */
+/** Chooses one leader among the programs that campaign under a name, in order of arrival. */
 public final class Election {
   /** The work of a leader. */
   @FunctionalInterface
@@ -35,33 +35,36 @@ public final class Election {
     return new Election(keeper, claim.withMaxHold(time));
   }
 
-  /** Returns an election in which nobody leads for this long after this program was lost. */
+  /**
+   * Returns an election in which nobody leads for this long after this program's leadership is
+   * lost.
+   */
   public Election withLockDelay(Duration time) {
     return new Election(keeper, claim.withLockDelay(time));
   }
 
-  /** Returns an election in which this program passes the candidates with a lower priority. */
+  /** Returns an election in which this program goes ahead of candidates with a lower priority. */
   public Election withPriority(int priority) {
     return new Election(keeper, claim.withPriority(priority));
   }
 
-  /** Waits until this program leads. The others can read the value, such as its address. */
+  /** Waits until this program leads. Other clients can read the value, such as an address. */
   public Held campaign(String value) throws InterruptedException {
     return keeper.acquire(claim.withValue(value));
   }
 
   /**
-   * Runs the term in a new thread whenever this program leads. After a loss, it interrupts that
-   * thread, waits for it, and stands again. It resigns and ends when a term returns or throws while
-   * it leads, or when this thread is interrupted. It waits through outages, but throws if the
-   * cluster refuses the campaign, as for a suspended name.
+   * Runs the term in a new thread whenever this program leads. After a loss, this method interrupts
+   * that thread, waits for it, and campaigns again. It resigns and ends when a term returns or
+   * throws while leading, or when the calling thread is interrupted. It waits through outages, but
+   * throws if the cluster refuses the campaign, as for a suspended name.
    */
   public void lead(String value, Term term) throws InterruptedException {
     Arguments.present("the term", term);
     new Terms(keeper, claim.withValue(value), "the campaign for").serve(term);
   }
 
-  /** Returns the present leader. */
+  /** Returns the current leader. */
   public Optional<Participant> leader() throws InterruptedException {
     return reads.list(ClaimRole.CLAIM_ROLE_HOLDER).stream().findFirst();
   }

@@ -6,7 +6,7 @@ public enum ErrorCode {
   INVALID,
   /** The name is suspended, or is used in another way. */
   CONFLICT,
-  /** The cluster or a quota keeps no more of this. */
+  /** A limit or a quota has been reached. */
   LIMIT,
   /** The credential is missing, invalid, expired or revoked. */
   UNAUTHENTICATED,
@@ -16,11 +16,11 @@ public enum ErrorCode {
   REFUSED,
   /** No node has served the call in time, or the session has ended first. */
   UNAVAILABLE,
-  /** The lock protects nothing any more. */
+  /** The lock is no longer held. */
   LOCK_LOST,
-  /** The work of this key or scheduled run has begun before, and there is no result to return. */
+  /** The work for this key or scheduled run began earlier, and there is no result to return. */
   NO_RESULT,
-  /** Your work has thrown the cause of this error. */
+  /** Your work threw an exception, which is the cause of this error. */
   WORK_FAILED,
   /** A step of the guard has failed in the database. */
   DATABASE,
@@ -28,6 +28,6 @@ public enum ErrorCode {
   CLOSED,
   /** The owner of the claim would wait for itself. Release what it holds, and start over. */
   DEADLOCK,
-  /** A scheduled run was skipped, or is held up. */
+  /** A scheduled run was skipped or cannot start. */
   MISSED
 }

@@ -3,7 +3,7 @@ package lockkeeper;
 import lockkeeper.internal.Intervals;
 import lockkeeper.internal.Reports;
 
-/** Paces the attempts of a call that waits through outages, and reports that they keep failing. */
+/** Backs off between the retries of a call, and reports repeated failures. */
 final class Failures {
   private final String subject;
   private final long ttlMs;
@@ -19,7 +19,7 @@ final class Failures {
     count = 0;
   }
 
-  /** A single failure is only a node that has stopped, so it is not reported. */
+  /** The first failure is not reported, because it usually means only that one node has stopped. */
   void pauseAfter(LockkeeperException error) throws InterruptedException {
     if (count == 0) intervals = new Intervals(ttlMs);
     else if (intervals.takeIfDue(BootClock.nowMs()))

@@ -18,9 +18,9 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
 
 /**
- * One hold of a claim, which the session keeps even if the program drops its {@link Held}. It is
- * released when its last user leaves, which is a handle or a transaction. The session's monitor
- * guards the fields that are not volatile.
+ * One grant of a claim, which the session keeps even if the program drops its {@link Held}. Its
+ * users are handles and transactions, and it is released when the last one leaves. The session's
+ * monitor guards the non-volatile fields.
  */
 final class Grant {
   static final String CLOSED = "its keeper was closed";
@@ -33,50 +33,49 @@ final class Grant {
   final Listeners unsure;
   final Listeners releaseRequested;
 
-  /** A reentrant claim has several grants with one token. This is the one before, or null. */
+  /** The previous grant with the same token, if the claim was reentered, or else null. */
   Grant older;
 
   /**
-   * This has the users that are work, for which a closed keeper renews without a limit. Each has
-   * the thread that runs it, or null.
+   * The users with running work, each with its thread or null. They keep a closed keeper renewing.
    */
   final Map<Object, Thread> work = new HashMap<>();
 
-  /** This is the shortest of the maximum holds of its open handles, or 0. */
+  /** The shortest maximum hold among the open handles, or 0. */
   long maxHoldMs;
 
-  /** This has those maximum holds. It is null until they change. */
+  /** The maximum holds of the open handles, or null until that set first changes. */
   List<Long> maxHoldsMs;
 
-  /** These two count for the whole claim, also if only another of its grants has given them. */
+  /** The longest lock delay and cooldown that any grant of the claim has set. */
   long lockDelayMs;
 
   long cooldownMs;
 
-  /** It is negative unless the program wants the close to release this. */
+  /** If not negative, closing the keeper releases this grant with this cooldown. */
   long cooldownAtCloseMs = -1;
 
   long progressMs = grantedMs;
   CompletableFuture<NumberedReply> released;
 
-  /** It is set when the keeper is closed during the hold, and completes when the hold ends. */
+  /** Null until the keeper is closed during the hold. Completes when the hold ends. */
   volatile CompletableFuture<Void> stopped;
 
   volatile String releaseNote;
   volatile boolean isLost;
 
-  /** This is the first time at which any grant of the claim reaches its maximum hold. */
+  /** The earliest time at which any grant of the claim reaches its maximum hold. */
   volatile long deadlineMs = Waits.FOREVER_MS;
 
   volatile boolean hasExceededMaxHold;
 
-  /** This is the reason if the claim has ended without a release: by a loss, or with its keeper. */
+  /** Why the claim was lost or stopped by a close, or null. */
   volatile String revocation;
 
-  /** The work of {@link Once} has ended, and its result is being stored. */
+  /** True once the work has ended and its outcome is being recorded. */
   volatile boolean isRecording;
 
-  /** This thread is unparked at a revocation. */
+  /** The thread to unpark when the grant is revoked. */
   volatile Thread supervisor;
 
   private volatile boolean hasEnded;
@@ -84,7 +83,7 @@ final class Grant {
   private boolean isWorkWatched;
   private boolean hasBegun;
 
-  /** A weak reference has a cost, so it replaces the strong one only after a while. */
+  /** The handle, which checkDropped moves to the weak reference later, because those are costly. */
   private Held handle;
 
   private WeakReference<Held> weakHandle;
@@ -113,7 +112,6 @@ final class Grant {
     return String.join(", ", request.getNamesList().stream().map(Json::quote).toList());
   }
 
-  /** Reads the clock, and takes the monitor only if a time is up. */
   boolean isHeld() {
     if (session.isOver() || hasEnded) return false;
     if (deadlineMs != Waits.FOREVER_MS && BootClock.nowMs() >= deadlineMs)
@@ -127,7 +125,7 @@ final class Grant {
     }
   }
 
-  /** While the heap is full, a session may be over before it has ended its grants. */
+  /** For a grant that is no longer held, returns true unless it was released. */
   boolean wasLost() {
     return isLost || !hasEnded;
   }
@@ -140,13 +138,14 @@ final class Grant {
     return users;
   }
 
-  /** The thread may be null. */
   void addWork(Object user, Thread thread) {
     work.put(user, thread);
     hasBegun = true;
   }
 
-  /** Releases the claim unless it is still needed. A cooldown starts with the release. */
+  /**
+   * Removes a user, and releases the claim after the last one. The cooldown starts at the release.
+   */
   void leave(Object user, long wantedCooldownMs) {
     work.remove(user);
     if (user instanceof Held) {
@@ -169,12 +168,15 @@ final class Grant {
     lost.fire();
   }
 
-  /** A release or the end of its session would make such a key unknown. */
+  /** True if a key's work has not begun. A plain release would make its outcome unknown. */
   boolean isUnusedKey() {
     return request.hasRun() && !hasBegun;
   }
 
-  /** Returns false if the handle has ended before. Otherwise the caller must free the claim. */
+  /**
+   * Ends the grant locally. Returns false if it had already ended; otherwise the caller must free
+   * the claim.
+   */
   boolean end() {
     synchronized (session) {
       if (!isHeld()) return false;
@@ -184,21 +186,19 @@ final class Grant {
     }
   }
 
-  /** Returns the reply to the release, which may have been sent before. */
   CompletableFuture<NumberedReply> release(long cooldownMs) {
     synchronized (session) {
       try {
         if (isUnusedKey() && end()) released = withdraw();
         if (isHeld()) return sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
       } catch (Error error) {
-        // Nobody would release the claim.
+        // End the session, or the claim would never be released.
         throw session.fail(error);
       }
       return releaseReply();
     }
   }
 
-  /** It is complete if no release was sent. */
   CompletableFuture<NumberedReply> releaseReply() {
     return released != null ? released : CompletableFuture.completedFuture(null);
   }
@@ -209,7 +209,7 @@ final class Grant {
   }
 
   /**
-   * Fails with {@code LOCK_LOST} if the handle has ended, or the cluster no longer has the claim.
+   * Fails with {@code LOCK_LOST} if the grant has ended, or the cluster no longer has the claim.
    */
   CompletableFuture<NumberedReply> sendRelease(ReleaseRequest.Builder release) {
     synchronized (session) {
@@ -217,7 +217,7 @@ final class Grant {
       try {
         hasEnded = true;
         boolean mayFallBack = release.getCooldownMs() == 0 && cooldownMs > 0;
-        // The cluster ignores the cooldown of each release but the last.
+        // Send the longest cooldown, because the cluster heeds only that of the last release.
         release.setCooldownMs(Math.max(release.getCooldownMs(), cooldownMs));
         cooldownMs = release.getCooldownMs();
         session.grants.forget(this);
@@ -239,7 +239,9 @@ final class Grant {
     revoke(reason);
   }
 
-  /** Forgets the grant last, so that the session can call this again after a lack of memory. */
+  /**
+   * Forgets the grant last, so that the session can retry this call after running out of memory.
+   */
   void revoke(String reason) {
     if (revocation == null || (stopped != null && !hasEnded)) revocation = reason;
     hasEnded = true;
@@ -249,7 +251,7 @@ final class Grant {
     session.grants.forget(this);
   }
 
-  /** Returns true once, after the garbage collector has found that nobody can release this. */
+  /** Returns true, once, when the handle has been garbage collected without a release. */
   boolean checkDropped() {
     if (request.getMode() == ClaimMode.CLAIM_MODE_MEMBER || !work.isEmpty()) return false;
     if (handle != null) weakHandle = new WeakReference<>(handle);
@@ -277,8 +279,7 @@ final class Grant {
       if (refusal.code() == ErrorCode.LOCK_LOST) {
         lose(refusal.getMessage());
       } else if (mayFallBack) {
-        // The cluster has refused what the release carries, and the claim must not stay without a
-        // handle.
+        // The cluster refused the cooldown, so release without it rather than leak the claim.
         released = submit(ReleaseRequest.newBuilder());
       }
     } catch (Error error) {

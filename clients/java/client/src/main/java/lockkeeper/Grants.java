@@ -14,25 +14,25 @@ import lockkeeper.v1.NoticeKind;
 import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.RefusalCode;
 
-/** Acquires the claims of a session, and keeps their grants. The session's monitor guards it. */
+/** Acquires a session's claims, and keeps their grants. Guarded by the session's monitor. */
 final class Grants {
   private static final int EARLY_NOTICES_MAX = 4_096;
 
-  /** The other half of a session's slots is left to releases. */
+  /** Acquires may use half of a session's slots. The rest are reserved for releases. */
   private static final int ACQUIRES_MAX = 32_768;
 
   /**
-   * At most one of the two is present. The second has a stored result or a report. Both are null if
-   * the name was not granted in time, or if the caller must ask again.
+   * The outcome of an acquire: a handle, or instead a response with a stored result or a report.
+   * Both are null on a timeout, or if the caller must ask again.
    */
   record Reply(Held held, AcquireResponse instead) {}
 
   private final Session session;
 
-  /** This has the newest grant of each token, which leads to the older ones. */
+  /** The newest grant of each token, which links to the older ones. */
   private final Map<Long, Grant> byToken = new HashMap<>();
 
-  /** The reply to an acquire can be repeated after a notice about its token. */
+  /** Recent notices by token, kept because a repeated reply to an acquire may arrive after them. */
   private final Map<Long, ClaimNotice> earlyNotices = new LinkedHashMap<>();
 
   private long dropCheckMs;
@@ -42,8 +42,9 @@ final class Grants {
   }
 
   /**
-   * Leaves no claim unless it returns one. After each {@code limitMs} without a reply, the wait
-   * fails with the error that the supplier returns, or goes on if that is null.
+   * Waits for the grant. After each {@code limitMs} without a reply, calls {@code atLimit}, and
+   * throws its result, or keeps waiting if that is null. Nothing is held unless a handle is
+   * returned.
    */
   Reply acquire(
       AcquireRequest wanted,
@@ -54,7 +55,7 @@ final class Grants {
     try {
       return await(submit(wanted, options), limitMs, atLimit);
     } catch (Error error) {
-      // Nobody would release the claim.
+      // End the session, or the claim would never be released.
       throw session.fail(error);
     }
   }
@@ -104,13 +105,12 @@ final class Grants {
     return resultOf(request);
   }
 
-  /** Returns the outcome of an acquire that has its reply, or has failed. */
   static Reply resultOf(Requests.Request request) {
     try {
       var result = Waits.resultNow(request.granted);
       var held = result.held();
       if (held == null || held.isHeld()) return result;
-      // The program never gets this handle, which a close would keep for it.
+      // The program never gets this handle, so release it here, or a close would keep it.
       var _ = held.grant.release(0);
       throw held.error(Outcome.NOT_DONE);
     } catch (LockkeeperException error) {
@@ -124,7 +124,7 @@ final class Grants {
         "no reply within " + limitMs + " ms" + session.route.describeFailures());
   }
 
-  /** Afterwards the request has its reply or has failed, whichever came first. */
+  /** Cancels the request unless it already has its reply. */
   void cancel(Requests.Request request, LockkeeperException reason) {
     synchronized (session) {
       session.requests.cancel(request, reason);
@@ -172,7 +172,6 @@ final class Grants {
     for (var grant : all()) grant.unsure.fire();
   }
 
-  /** Returns the newest grant first. */
   List<Grant> withToken(long token) {
     List<Grant> grants = new ArrayList<>();
     for (var grant = byToken.get(token); grant != null; grant = grant.older) grants.add(grant);

@@ -17,14 +17,14 @@ public final class Group {
     reads = new Reads(keeper, name);
   }
 
-  /** Joins with a value that the others can read, such as an address. */
+  /** Joins with a value that other clients can read, such as an address. */
   public Held join(String value) throws InterruptedException {
     return keeper.acquire(Claim.member(reads.name()).withValue(value));
   }
 
   /**
-   * Joins, and joins again after each loss, through outages of any length. It leaves and throws when
-   * this thread is interrupted, the keeper is closed, or the cluster refuses the member.
+   * Joins, and joins again after each loss, through outages of any length. It leaves and throws
+   * when this thread is interrupted, the keeper is closed, or the cluster refuses the member.
    */
   public void stay(String value) throws InterruptedException {
     new Terms(keeper, Claim.member(reads.name()).withValue(value), "the membership of")

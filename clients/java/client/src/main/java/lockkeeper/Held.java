@@ -17,9 +17,9 @@ import lockkeeper.v1.ReleaseRequest;
 import lockkeeper.v1.UpdateRequest;
 
 /**
- * A lock, some permits, a leadership or a membership. The handle owns it, and not a thread: any
- * thread may use and release it, and acquiring the same lock again waits, unless the claim is
- * reentrant. Each listener runs at most once, in a thread of its own.
+ * A lock, some permits, a leadership or a membership. It belongs to the handle, not to a thread:
+ * any thread may use and release it, and acquiring the same lock again waits unless the claim is
+ * reentrant. Each listener runs at most once, in its own thread.
  */
 public final class Held implements AutoCloseable {
   /** Says whether a handle still protects its names. */
@@ -34,10 +34,9 @@ public final class Held implements AutoCloseable {
     RELEASED
   }
 
-  /** There are several if a transaction has kept some of the names, but not in one claim. */
+  /** Usually one grant. There are several if a transaction kept the names in separate claims. */
   final List<Grant> grants;
 
-  /** This is the first of them. */
   final Grant grant;
 
   final AcquireRequest request;
@@ -46,7 +45,7 @@ public final class Held implements AutoCloseable {
   private final Session session;
   private volatile boolean hasLeft;
 
-  /** The handle is released, and its names stay held for another user of its grants. */
+  /** True if the handle was released while another user of its grants keeps the names held. */
   private volatile boolean isOutlived;
 
   Held(List<Grant> grants, AcquireRequest request, long token, LocalOptions options) {
@@ -82,7 +81,7 @@ public final class Held implements AutoCloseable {
         || request.getMode() == ClaimMode.CLAIM_MODE_MEMBER;
   }
 
-  /** Returns the state. It reads the clock, so it is right even just after a long pause. */
+  /** Returns the state. It reads the clock, so it is correct even right after a long pause. */
   public State state() {
     synchronized (session) {
       if (isHeld()) return session.isUnsure() ? State.UNSURE : State.HELD;
@@ -95,7 +94,7 @@ public final class Held implements AutoCloseable {
 
   /** Returns true if the state is {@code HELD} or {@code UNSURE}. */
   public boolean isHeld() {
-    // This also works while the heap is full, so it takes no iterator.
+    // No iterator is allocated, so that this works on a full heap.
     for (int k = 0; k < grants.size(); k++) {
       if (!grants.get(k).isHeld() || grants.get(k).stopped != null) return false;
     }
@@ -103,16 +102,15 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Throws {@link ErrorCode#LOCK_LOST} unless the names are held. Its outcome is that of the step
-   * that it prevents.
+   * Throws {@link ErrorCode#LOCK_LOST}, with {@link Outcome#NOT_DONE}, unless the names are held.
    */
   public void assertHeld() {
     if (!isHeld()) throw error(Outcome.NOT_DONE);
   }
 
   /**
-   * Restarts the timer of the maximum hold, if there is one. It sends no request, and throws like
-   * {@link #assertHeld} if it is too late.
+   * Restarts the timer of the maximum hold, if any, without sending a request. Throws like
+   * {@link #assertHeld}.
    */
   public void reportProgress() {
     synchronized (session) {
@@ -122,8 +120,8 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Replaces the value that others can read. It throws like {@link #assertHeld} if it is too late.
-   * Without a reply in time, or after an interrupt, the outcome of the error is unknown.
+   * Replaces the value that others can read. Throws like {@link #assertHeld}. After a timeout or an
+   * interrupt, the error's outcome is unknown.
    */
   public void update(String value) {
     var data = Arguments.text("the value", value, Arguments.DATA_BYTES_MAX);
@@ -156,26 +154,22 @@ public final class Held implements AutoCloseable {
     listen(each -> each.lost, each -> listener.accept(each.error(Outcome.UNKNOWN)));
   }
 
-  /**
-   * Calls the listener when renewals are late for the first time. About a quarter of the TTL is
-   * left then.
-   */
+  /** Calls the listener the first time renewals are late, with about a quarter of the TTL left. */
   public void onUnsure(Runnable listener) {
     Arguments.present("the listener", listener);
     listen(each -> each.unsure, each -> listener.run());
   }
 
-  /** Calls the listener with the note of somebody who asks this holder to release. */
+  /** Calls the listener with the requester's note when somebody asks this holder to release. */
   public void onReleaseRequested(Consumer<String> listener) {
     Arguments.present("the listener", listener);
     listen(each -> each.releaseRequested, each -> listener.accept(each.releaseNote));
   }
 
   /**
-   * Releases the names, and returns {@code LOST} if they were lost before, or else {@code
-   * RELEASED}. It waits for the reply for at most one TTL, also in an interrupted thread. The
-   * keeper goes on with the release after that. A Spring transaction that may write keeps a
-   * lock until it has ended.
+   * Releases the names. Returns {@code LOST} if they were already lost, or else {@code RELEASED}.
+   * Waits up to one TTL for the reply, even in an interrupted thread; the keeper then retries in
+   * the background. A Spring transaction that may write keeps a lock until the transaction ends.
    */
   public State release() {
     session.acquirer.onReleasing(this, 0);
@@ -184,9 +178,9 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Is like {@link #release()}, and keeps everybody out for this long. If the cluster does not
-   * confirm that, this still releases, and throws. A holder that is lost can start no cooldown, and
-   * needs a lock delay.
+   * Releases like {@link #release()}, and keeps everybody out for this long. If the cluster does
+   * not confirm the cooldown, this method still releases, and throws. A lost holder cannot start a
+   * cooldown; use a lock delay for that case.
    */
   public State release(Duration cooldown) {
     long cooldownMs = cooldownMs(cooldown);
@@ -211,7 +205,7 @@ public final class Held implements AutoCloseable {
     throw new LockkeeperException(failure.code(), Outcome.UNKNOWN, message, failure);
   }
 
-  /** Is like {@link #release()}, but returns at once. */
+  /** Releases like {@link #release()}, but returns at once. */
   public CompletableFuture<State> releaseAsync() {
     session.acquirer.onReleasing(this, 0);
     return leave(0)
@@ -221,9 +215,8 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Asks the close of the keeper to release this handle, and to keep everybody out for this long.
-   * Work that runs under it still ends first. Throws {@link ErrorCode#LOCK_LOST} if it is too late
-   * for that.
+   * Arranges for the keeper's close to release this handle with this cooldown. Work that runs under
+   * the handle ends first. Throws {@link ErrorCode#LOCK_LOST} if the names are no longer held.
    */
   public void coolDownAtClose(Duration cooldown) {
     synchronized (session) {
@@ -233,8 +226,8 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Releases the names. Throws {@link ErrorCode#LOCK_LOST} if they had ended before, unless {@link
-   * #release} was called.
+   * Releases the names. Throws {@link ErrorCode#LOCK_LOST} if they were lost or the keeper was
+   * closed, unless {@link #release} was already called.
    */
   @Override
   public void close() {
@@ -249,8 +242,8 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Declares that work runs under the handle until it is released, in this thread or in no certain
-   * one if that is null. Returns false if it is too late for that.
+   * Marks the handle as having running work until its release. The thread is null if unknown.
+   * Returns false if the handle is no longer held.
    */
   boolean beginWork(Thread thread) {
     synchronized (session) {
@@ -260,14 +253,14 @@ public final class Held implements AutoCloseable {
     }
   }
 
-  /** Declares that the work goes on in no certain thread. */
+  /** Marks the work as no longer tied to a thread. */
   void continueElsewhere() {
     synchronized (session) {
       for (var each : grants) each.work.replace(this, null);
     }
   }
 
-  /** Releases a handle, whatever transaction its thread has. */
+  /** Releases the handle without offering its lock to the thread's transaction. */
   void abandon() {
     Waits.isDoneDespiteInterrupts(session.wakeups.of(leave(0)), session.settings.ttlMs());
   }
@@ -288,7 +281,6 @@ public final class Held implements AutoCloseable {
     return grants.stream().filter(Grant::isRevoked).findFirst().orElse(grant).error(outcome);
   }
 
-  /** Returns the replies to the releases, which may have been sent before. */
   private CompletableFuture<Void> leave(long cooldownMs) {
     synchronized (session) {
       try {
@@ -301,7 +293,7 @@ public final class Held implements AutoCloseable {
         return CompletableFuture.allOf(
             grants.stream().map(Grant::releaseReply).toArray(CompletableFuture<?>[]::new));
       } catch (Error error) {
-        // Nobody would release the claim.
+        // End the session, or the claim would never be released.
         throw session.fail(error);
       }
     }
@@ -309,7 +301,7 @@ public final class Held implements AutoCloseable {
 
   private CompletableFuture<NumberedReply> sendCooldown(long cooldownMs) {
     var reply = grant.sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
-    // After the maximum hold, the release that is on its way must remain the last.
+    // If the cooldown is refused, release without it. A lost grant needs no further release.
     if (!grant.isLost) {
       grant.released =
           reply.exceptionallyCompose(refusal -> grant.submit(ReleaseRequest.newBuilder()));

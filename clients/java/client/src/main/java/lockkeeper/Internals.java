@@ -11,8 +11,8 @@ public final class Internals {
   private Internals() {}
 
   /**
-   * Returns true while the keeper still has the claim of this handle. It may keep the claim for a
-   * transaction, for another handle of a reentrant claim, or for work that outlasts its close.
+   * Returns true while the keeper still has this handle's claim. A claim can outlive its handle:
+   * for a transaction, for another reentrant handle, or for work that outlasts the keeper's close.
    */
   public static boolean isClaimed(Held handle) {
     if (handle.grant == null) return handle.isHeld();
@@ -25,8 +25,8 @@ public final class Internals {
   }
 
   /**
-   * Declares that this thread works under the handle until the handle is released, so that a closed
-   * keeper goes on renewing it. If it is too late for that, releases the handle and throws.
+   * Declares that this thread works under the handle until its release, so that a closed keeper
+   * keeps renewing it. If the handle is no longer held, releases it and throws.
    */
   public static void beginWork(Held handle) {
     if (handle.grant == null || handle.beginWork(Thread.currentThread())) return;
@@ -40,7 +40,7 @@ public final class Internals {
     return claim.unobserved();
   }
 
-  /** Returns a claim whose interrupted wait leaves the transaction of its thread as it is. */
+  /** Returns a claim whose wait can be interrupted without failing the thread's transaction. */
   public static Claim sparingTransaction(Claim claim) {
     return claim.sparingTransaction();
   }

@@ -10,7 +10,9 @@ final class Json {
   private static final Pattern ESCAPE = Pattern.compile("\\\\(u\\p{XDigit}{4}|[\"\\\\/bfnrt])");
   private static final Pattern SPECIAL = Pattern.compile("[\"\\\\\\x00-\\x1f]");
 
-  /** Nodes take U+FFFD for broken UTF-8, and half of a surrogate pair has no UTF-8. */
+  /**
+   * Characters to escape: nodes reject U+FFFD as broken UTF-8, and a lone surrogate has no UTF-8.
+   */
   private static final Pattern UNSENDABLE = Pattern.compile("[\\x{fffd}\\p{Cs}]");
 
   /** The quantifiers are possessive, so that a long string needs no stack. */
@@ -29,15 +31,15 @@ final class Json {
 
   private Json() {}
 
-  /** Tells a stored result from a marker. It also accepts what a less strict client has stored. */
+  /** Tells a stored result from a marker such as "(done)", without validating it strictly. */
   static boolean isPlausible(String json) {
     return PLAUSIBLE.matcher(json.strip()).matches();
   }
 
-  /** Returns whether the text is one JSON value, which every language can parse. */
+  /** Returns whether the text is exactly one valid JSON value. */
   static boolean isValid(String json) {
     var open = new StringBuilder();
-    // These are the kinds of token that may come next: s is a string, and v any other scalar.
+    // The kinds of token that may come next: s is a string, and v is any other scalar.
     var expected = VALUE;
     var tokens = TOKEN.matcher(json);
     for (int at = 0; at < json.length(); at = tokens.end()) {
@@ -69,7 +71,6 @@ final class Json {
     return escape(UNSENDABLE, json);
   }
 
-  /** Returns nothing if the JSON is not a string. */
   static Optional<String> unquote(String json) {
     if (json.length() < 2 || !json.startsWith("\"") || !json.endsWith("\""))
       return Optional.empty();

@@ -13,22 +13,22 @@ import java.util.function.Function;
 import lockkeeper.v1.AcquireRequest;
 
 /**
- * The connection of a program to a cluster. All threads can share one. It renews its session in
- * threads of its own, moves to another node when one fails, and opens a new session after an
+ * A program's connection to a cluster. All threads can share one. It renews its session in
+ * background threads, moves to another node when one fails, and opens a new session after an
  * outage.
  *
  * <p>An {@link InterruptedException} always means that nothing is held and no work has begun. Other
- * failures are a {@link LockkeeperException}.
+ * failures throw a {@link LockkeeperException}.
  */
 public final class Keeper implements AutoCloseable {
-  /** Work under a lock that has a result. It runs in the caller's thread. */
+  /** Work that runs under a lock, in the caller's thread, and returns a result. */
   @FunctionalInterface
   public interface Work<T, E extends Exception> {
     /** Returns the result. The lock is released afterwards. */
     T run(Held lock) throws E;
   }
 
-  /** Work under a lock that has no result. It runs in the caller's thread. */
+  /** Work that runs under a lock, in the caller's thread, and returns nothing. */
   @FunctionalInterface
   public interface Action<E extends Exception> {
     /** Does the work. The lock is released afterwards. */
@@ -55,7 +55,7 @@ public final class Keeper implements AutoCloseable {
     return settings().connect();
   }
 
-  /** Connects to some nodes, which are host:port and separated by commas. */
+  /** Connects to a comma-separated list of host:port addresses. */
   public static Keeper connect(String addresses) throws InterruptedException {
     return settings().addresses(addresses).connect();
   }
@@ -126,14 +126,14 @@ public final class Keeper implements AutoCloseable {
 
   /**
    * Waits for the claim, runs the work, and releases. Throws {@link ErrorCode#LOCK_LOST} if the
-   * lock was lost during the work. What the work throws is thrown as it is, unless it would say
-   * that nothing was done: an {@link InterruptedException} or an error with {@link
-   * Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
+   * lock was lost during the work. Exceptions from the work propagate unchanged, except those that
+   * imply that nothing was done: an {@link InterruptedException} or an error with
+   * {@link Outcome#NOT_DONE} is wrapped in an error with {@link Outcome#UNKNOWN}.
    *
-   * <p>If the work returns a {@link CompletionStage}, the lock is held until that has completed.
-   * This call does not wait for it, and returns a stage that completes after the release. A
-   * publisher or any other unfinished {@code Future} would run after the release, so it is refused
-   * with {@link ErrorCode#INVALID} and {@link Outcome#UNKNOWN}.
+   * <p>If the work returns a {@link CompletionStage}, the lock is held until the stage completes.
+   * This call does not wait, and returns a stage that completes after the release. A publisher or
+   * any other unfinished {@code Future} would run after the release, so it is refused with
+   * {@link ErrorCode#INVALID} and {@link Outcome#UNKNOWN}.
    */
   public <T, E extends Exception> T withLock(Claim claim, Work<T, E> work)
       throws E, InterruptedException {
@@ -145,7 +145,7 @@ public final class Keeper implements AutoCloseable {
     }
   }
 
-  /** Releases its lock, unless the work goes on in a stage. */
+  /** Releases its lock on close, unless the work continues in a stage. */
   private static final class Scope implements AutoCloseable {
     final Held held;
     private CompletionStage<?> rest;
@@ -154,7 +154,7 @@ public final class Keeper implements AutoCloseable {
       this.held = held;
     }
 
-    @SuppressWarnings("unchecked") // The rest has the class of the result.
+    @SuppressWarnings("unchecked") // The returned stage has the same class as the result.
     <T> T endWith(T result) {
       var refusal = LazyResults.refusalOf(result);
       if (refusal != null) throw refusal;
@@ -182,13 +182,13 @@ public final class Keeper implements AutoCloseable {
     }
   }
 
-  /** Is like {@link #withLock(String, Work)}, for work without a result. */
+  /** Works like {@link #withLock(String, Work)}, for work without a result. */
   public <E extends Exception> void runWithLock(String name, Action<E> work)
       throws E, InterruptedException {
     runWithLock(Claim.exclusive(name), work);
   }
 
-  /** Is like {@link #withLock(Claim, Work)}, for work without a result. */
+  /** Works like {@link #withLock(Claim, Work)}, for work without a result. */
   public <E extends Exception> void runWithLock(Claim claim, Action<E> work)
       throws E, InterruptedException {
     Arguments.present("the work", work);
@@ -201,24 +201,24 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Is like {@link #acquire}, but returns at once. If you complete this very future first, as with
-   * {@code cancel} or {@code orTimeout}, nothing stays held. The futures that you derive from it do
-   * not pass that on.
+   * Works like {@link #acquire}, but returns at once. If you complete the returned future first, as
+   * with {@code cancel} or {@code orTimeout}, nothing stays held. Completing a derived future has
+   * no such effect.
    */
   public CompletableFuture<Held> acquireAsync(Claim claim) {
     return AsyncAcquire.start(
         this, Arguments.present("the claim", claim).request, claim.options, held -> held);
   }
 
-  /** Is like {@link #tryAcquire(Claim, Duration)}, and returns as {@link #acquireAsync} does. */
+  /** Works like {@link #tryAcquire(Claim, Duration)}, with a future as in {@link #acquireAsync}. */
   public CompletableFuture<Optional<Held>> tryAcquireAsync(Claim claim, Duration wait) {
     return AsyncAcquire.start(this, limited(claim, wait), claim.options, Optional::ofNullable);
   }
 
   /**
-   * Holds the claim until the stage that the work returns has completed. Cancelling the result ends
-   * the wait for the claim, but work that has begun keeps it to its end. An error of the work with
-   * {@link Outcome#NOT_DONE} becomes the cause of one with {@link Outcome#UNKNOWN}.
+   * Holds the claim until the work's stage completes. Cancelling the result ends the wait for the
+   * claim, but running work keeps the claim until it ends. If the work fails with
+   * {@link Outcome#NOT_DONE}, its error is wrapped in one with {@link Outcome#UNKNOWN}.
    */
   public <T> CompletableFuture<T> withLockAsync(
       Claim claim, Function<Held, ? extends CompletionStage<T>> work) {
@@ -232,8 +232,8 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Returns when the keeper has a session that is being renewed, and opens one if it has none.
-   * Throws {@link ErrorCode#UNAVAILABLE} if that takes longer than this.
+   * Waits until the keeper has a session that is being renewed, opening one if necessary. Throws
+   * {@link ErrorCode#UNAVAILABLE} on a timeout.
    */
   public void awaitConnected(Duration wait) throws InterruptedException {
     long waitMs = Arguments.millis("the wait", wait, 0, Arguments.DAY_MS);
@@ -250,14 +250,14 @@ public final class Keeper implements AutoCloseable {
     return new Reads(this, Arguments.name(name)).get();
   }
 
-  /** Returns the names in use that begin with the prefix, in order. It reads them in pages. */
+  /** Returns the names in use that begin with the prefix, in order. They are read in pages. */
   public List<NameInfo> list(String prefix) throws InterruptedException {
     return new Reads(this, Arguments.text("the prefix", prefix, 512)).names();
   }
 
   /**
-   * Calls the observer in this thread with the state of a name, and then with each change, until the
-   * thread is interrupted. If an outage may have hidden some changes, the state comes again.
+   * Calls the observer in this thread with the state of a name, and then with each change, until
+   * the thread is interrupted. If an outage may have hidden changes, the state is sent again.
    */
   public void watch(String name, Consumer<WatchEvent> observer) throws InterruptedException {
     Arguments.present("the observer", observer);
@@ -274,10 +274,7 @@ public final class Keeper implements AutoCloseable {
     return new Group(this, Arguments.name(name));
   }
 
-  /**
-   * Prepares work that runs at most once for this key, for as long as its result is kept: up to 31
-   * days.
-   */
+  /** Prepares work that runs at most once for this key while its result is kept, up to 31 days. */
   public Once once(String key, Duration keepFor) {
     return new Once(
         this,
@@ -288,16 +285,16 @@ public final class Keeper implements AutoCloseable {
         LocalOptions.NONE);
   }
 
-  /** Prepares a job that runs on one of all hosts. Give it its times, and then run it. */
+  /** Prepares a job that runs on one host at a time. Set its times, and then run it. */
   public Schedule schedule(String name) {
     return new Schedule(this, name);
   }
 
   /**
    * Notifies all holders, ends all waits and memberships, and waits up to two seconds for the
-   * releases. It frees no name that the program has not released. Afterwards the keeper renews for
-   * as long as work runs, as in {@link #withLock}, and for up to five minutes for any other handle.
-   * That keeps no process running.
+   * releases. It frees no name that the program has not released. Afterwards the keeper renews
+   * while work runs, as in {@link #withLock}, and for up to five minutes for any other handle.
+   * These renewals do not keep the process alive.
    */
   @Override
   public void close() {
@@ -320,7 +317,7 @@ public final class Keeper implements AutoCloseable {
     }
   }
 
-  /** The session and its connection may outlast the close. */
+  /** Makes the keeper's close fail this watch, whose connection may outlive the close. */
   void endAtClose(Call<?> watch) {
     synchronized (monitor) {
       if (isClosed) throw LockkeeperException.closed();
@@ -336,7 +333,10 @@ public final class Keeper implements AutoCloseable {
         .build();
   }
 
-  /** The cluster ends a limited wait. The client gives up only if that reply is missing. */
+  /**
+   * Returns how long to wait for a reply. The cluster ends a limited wait, so this is only a
+   * fallback.
+   */
   long limitMs(AcquireRequest request) {
     return Acquirer.isLimited(request)
         ? request.getWaitMs() + settings.connectTimeoutMs()

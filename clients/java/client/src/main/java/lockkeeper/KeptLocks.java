@@ -13,11 +13,11 @@ import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 
 /**
- * The locks and keys that the open transactions of one thread keep. A transaction is one more user
- * of their grants, so the release of a handle frees nothing. The thread may take those names again.
+ * The locks and keys that one thread's open transactions keep. A transaction is one more user of
+ * each grant, so releasing a handle frees nothing, and the thread may take the names again.
  *
- * <p>A transaction of JTA may end in another thread, so the methods are synchronized. They may
- * enter the session's monitor, but never the other way round.
+ * <p>A JTA transaction may end in another thread, so the methods are synchronized. Lock this object
+ * before the session's monitor, never after.
  */
 final class KeptLocks {
   private static final AtomicLong LAST_OWNER = new AtomicLong();
@@ -25,13 +25,16 @@ final class KeptLocks {
   private static final class Name {
     Grant grant;
 
-    /** A fence may have seen this token, so no later handle of the name gets a smaller one. */
+    /**
+     * The highest token given out for the name. Later handles get no lower one, which a fence would
+     * refuse.
+     */
     long token;
 
-    /** Several are open if the lock is shared or reentrant. */
+    /** The name's handles. Several are open if the lock is shared or reentrant. */
     final List<Held> handles = new ArrayList<>();
 
-    /** A minimum hold or a cooldown keeps this thread out too. */
+    /** When the name's minimum hold or cooldown ends. Both keep this thread out too. */
     long freeAtMs;
 
     Name(Grant grant) {
@@ -39,14 +42,15 @@ final class KeptLocks {
       freeAtMs = grant.grantedMs + grant.request.getMinHoldMs();
     }
 
-    /** Returns null if all are released. */
     Held openHandle() {
       handles.removeIf(Held::hasLeft);
       return handles.isEmpty() ? null : handles.getFirst();
     }
   }
 
-  /** With this owner, the cluster sees the deadlocks between transactions. */
+  /**
+   * The default owner of the claims, which lets the cluster detect deadlocks between transactions.
+   */
   final String owner = "transaction " + LAST_OWNER.incrementAndGet();
 
   private final Map<String, Name> names = new HashMap<>();
@@ -57,12 +61,10 @@ final class KeptLocks {
     return byTransaction.isEmpty() && results.isEmpty();
   }
 
-  /** Returns true if a lock or a key is held only for a transaction. */
   synchronized boolean hasReleasedLock() {
     return !results.isEmpty() || names.values().stream().anyMatch(name -> name.openHandle() == null);
   }
 
-  /** Returns null unless the work for this key has ended in an open transaction. */
   synchronized PendingResult resultOf(String key) {
     return results.get(key);
   }
@@ -75,12 +77,10 @@ final class KeptLocks {
     results.remove(key);
   }
 
-  /** Returns the names of the claim that the cluster has to grant. */
   synchronized List<String> missing(AcquireRequest wanted) {
     return wanted.getNamesList().stream().filter(text -> find(text) == null).toList();
   }
 
-  /** Returns the shared claims that an exclusive request would wait for. */
   synchronized List<Grant> sharedBefore(AcquireRequest wanted) {
     if (isShared(wanted)) return List.of();
     return wanted.getNamesList().stream()
@@ -91,7 +91,10 @@ final class KeptLocks {
         .toList();
   }
 
-  /** Returns true if the cluster would not grant the kept names either, had it freed them. */
+  /**
+   * Returns true if an open handle, a minimum hold or a cooldown keeps this request from a kept
+   * name.
+   */
   synchronized boolean excludes(AcquireRequest wanted) {
     for (var text : wanted.getNamesList()) {
       var name = find(text);
@@ -102,7 +105,7 @@ final class KeptLocks {
     return false;
   }
 
-  /** The cluster has replaced the shared claim, which had no handle. */
+  /** Replaces a kept shared claim with the exclusive claim that it was upgraded to. */
   synchronized void onUpgraded(Grant shared, Held exclusive) {
     var grant = exclusive.grant;
     synchronized (grant.session) {
@@ -120,7 +123,6 @@ final class KeptLocks {
     }
   }
 
-  /** Returns false if a handle still uses the claim. */
   synchronized boolean isOnlyKept(Grant grant) {
     long keepers = byTransaction.values().stream().filter(kept -> kept.contains(grant)).count();
     synchronized (grant.session) {
@@ -128,7 +130,7 @@ final class KeptLocks {
     }
   }
 
-  /** The transactions give up this shared claim, and may still commit. */
+  /** Removes the shared claim from its transactions, which may still commit. */
   synchronized void free(Grant shared) {
     for (var each : byTransaction.entrySet()) {
       if (each.getValue().remove(shared)) {
@@ -137,7 +139,10 @@ final class KeptLocks {
     }
   }
 
-  /** Returns a handle for kept names. The handle of the missing ones is null if there are none. */
+  /**
+   * Returns a new handle for kept names. {@code rest} holds the names that were not kept, or is
+   * null.
+   */
   synchronized Held takeAgain(
       Session session, AcquireRequest wanted, LocalOptions options, Held rest) {
     Set<Grant> grants = new LinkedHashSet<>();
@@ -149,7 +154,8 @@ final class KeptLocks {
           grants.add(rest.grant);
         } else if (name != null) {
           grants.add(name.grant);
-          // Any token that was granted while the name was held is below that of its next holder.
+          // Any token granted while the name was held is below the next holder's, so use the
+          // highest.
           token = Math.max(token, name.token);
         } else {
           throw new LockkeeperException(
@@ -180,7 +186,7 @@ final class KeptLocks {
       byTransaction.put(transaction, new LinkedHashSet<>());
     }
     for (var grant : held.grants) {
-      // A second shared claim on kept names would only be in the way of an upgrade.
+      // Skip a second shared claim on kept names, which would only block an upgrade.
       if (isShared(grant.request) && isCovered(transaction, grant)) continue;
       add(transaction, grant);
       for (var text : grant.request.getNamesList()) {
@@ -235,7 +241,7 @@ final class KeptLocks {
     return name != null && name.grant.isHeld() ? name : null;
   }
 
-  /** The work has run by now, and may have had effects outside the transaction. */
+  /** Throws if a kept lock was lost. The outcome is unknown, because the work has already run. */
   private synchronized void check(Transaction transaction) {
     for (var grant : byTransaction.get(transaction)) {
       if (!grant.isHeld()) throw grant.error(Outcome.UNKNOWN);
@@ -261,7 +267,7 @@ final class KeptLocks {
       if (isStillKept || name == null || !name.grant.equals(grant)) continue;
       freeAtMs = Math.max(freeAtMs, names.remove(text).freeAtMs);
     }
-    // The cluster knows only the minimum hold of the first claim.
+    // The cluster knows only the first claim's minimum hold, so send a longer one as a cooldown.
     boolean isKnown = freeAtMs <= grant.grantedMs + grant.request.getMinHoldMs();
     synchronized (grant.session) {
       grant.leave(transaction, isKnown ? 0 : Math.max(0, freeAtMs - BootClock.nowMs()));

@@ -4,7 +4,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
 
-/** Runs tasks one after the other, in a thread that exists only while there are some. */
+/** Runs tasks in order, in a thread that exists only while tasks are pending. */
 final class Lane implements Executor {
   private final Threads threads;
   private final String job;
@@ -22,7 +22,10 @@ final class Lane implements Executor {
     resume();
   }
 
-  /** Returns false if tasks wait, and the JVM has no room for a thread. The renewer asks again. */
+  /**
+   * Starts the thread if tasks are pending. Returns false if the JVM cannot; the renewer then
+   * retries.
+   */
   synchronized boolean resume() {
     if (tasks.isEmpty() || (thread != null && thread.isAlive())) return true;
     try {
@@ -38,7 +41,7 @@ final class Lane implements Executor {
       try {
         task.run();
       } catch (RuntimeException | Error ignored) {
-        // Only a report can fail, as with a broken logger, and there is nobody else to tell.
+        // Only logging can fail here, and there is nowhere to report that.
       }
     }
   }

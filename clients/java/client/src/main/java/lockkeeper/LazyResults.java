@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 
 /** Refuses a result whose work would run after the release. */
 final class LazyResults {
-  /** This jar does not depend on Reactive Streams, whose interface any class loader may have. */
+  /** Matches the Reactive Streams interface by name, because this jar does not depend on it. */
   private static final ClassValue<Boolean> IS_PUBLISHER =
       new ClassValue<>() {
         @Override
@@ -22,7 +22,7 @@ final class LazyResults {
 
   private LazyResults() {}
 
-  /** Returns null if the work has ended, or goes on in a stage. */
+  /** Returns the error for an unfinished Future or a publisher, and null for any other result. */
   static LockkeeperException refusalOf(Object result) {
     if (result == null || result instanceof CompletionStage) return null;
     if (result instanceof Future<?> future && !future.isDone())

@@ -1,15 +1,12 @@
 package lockkeeper;
 
-/**
- * Knows until when the locks of a session are certainly held. It counts from when a renewal was
- * sent.
- */
+/** Tracks how long a session's locks are certainly held, counting from when a renewal was sent. */
 final class Lease {
   private final long ttlMs;
   private volatile long sentMs;
   private volatile long awakeMs = BootClock.nowMs();
 
-  /** This is the longest time between two ticks since the last renewal. */
+  /** The longest time between two ticks since the last renewal. */
   private volatile long longestGapMs;
 
   Lease(long ttlMs, long sentMs) {
@@ -27,7 +24,7 @@ final class Lease {
     awakeMs = nowMs;
   }
 
-  /** Returns a part of an error message, which is empty unless a pause explains the loss. */
+  /** Returns a suffix for an error message, which is empty unless a pause explains the loss. */
   String describePause(long nowMs) {
     long gapMs = Math.max(longestGapMs, nowMs - awakeMs);
     if (gapMs < ttlMs / 3) return "";
@@ -46,7 +43,7 @@ final class Lease {
     return nowMs >= sentMs + ttlMs - marginMs(ttlMs);
   }
 
-  /** A holder learns of a loss this long before the cluster can grant its names to another. */
+  /** Returns how long before the cluster's expiry the client declares its locks lost. */
   static long marginMs(long ttlMs) {
     return Math.min(ttlMs / 3, Math.max(50, ttlMs / 20));
   }

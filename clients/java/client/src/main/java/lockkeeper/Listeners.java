@@ -3,11 +3,11 @@ package lockkeeper;
 import java.util.ArrayDeque;
 import java.util.Queue;
 
-/** The listeners of one event of a handle. The session's monitor guards them. */
+/** The listeners of one event of a handle. Guarded by the session's monitor. */
 final class Listeners {
   private final Threads threads;
 
-  /** Most handles have no listener, so this is null until the first one. */
+  /** Null until the first listener is added, because most handles have none. */
   private Queue<Runnable> waiting;
 
   private boolean hasHappened;
@@ -22,7 +22,7 @@ final class Listeners {
     if (hasHappened) fire();
   }
 
-  /** If this runs out of memory, the next call starts the listeners that are left. */
+  /** Starts the listeners. If memory runs out, the next call starts the remaining ones. */
   void fire() {
     hasHappened = true;
     while (waiting != null && !waiting.isEmpty()) {

@@ -3,14 +3,13 @@ package lockkeeper;
 import java.time.Duration;
 
 /**
- * The options of a claim that only this client knows.
+ * The options of a claim that are not sent to the cluster.
  *
- * @param maxHoldMs the maximum hold, or 0 if there is none
- * @param isCampaign whether a wait behind another session is healthy
- * @param reportsSkips whether a claim that is not granted stands for a run that is skipped
- * @param isObserved whether it protects the work of its thread, so that transactions and entities
- *     depend on it
- * @param sparesTransaction whether its caller decides if an interrupt fails the transaction
+ * @param maxHoldMs the maximum hold, or 0 for none
+ * @param isCampaign whether a long wait behind another session is normal
+ * @param reportsSkips whether a failed try is reported as a skipped run
+ * @param isObserved whether the thread's transactions and entities depend on the claim
+ * @param sparesTransaction whether the caller decides if an interrupt fails the transaction
  */
 record LocalOptions(
     long maxHoldMs,

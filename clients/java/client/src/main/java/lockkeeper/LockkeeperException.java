@@ -5,8 +5,8 @@ import lockkeeper.v1.Refusal;
 import lockkeeper.v1.RefusalCode;
 
 /**
- * The error of every call of this library. Repeat work only if its outcome is {@link
- * Outcome#NOT_DONE}.
+ * The error that this library's calls throw. Repeat work only if the outcome is
+ * {@link Outcome#NOT_DONE}.
  */
 public final class LockkeeperException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -38,7 +38,9 @@ public final class LockkeeperException extends RuntimeException {
     return outcome;
   }
 
-  /** Returns what the work of {@link Once} has returned, if the error came after that. */
+  /**
+   * Returns the result of the work of {@link Once}, if the error occurred after the work returned.
+   */
   public Optional<String> result() {
     return Optional.ofNullable(result);
   }
@@ -98,7 +100,9 @@ public final class LockkeeperException extends RuntimeException {
     return error;
   }
 
-  /** The step that has failed was not done, but the work may have done others before it. */
+  /**
+   * Wraps a NOT_DONE error as UNKNOWN, because earlier steps of the work may have had an effect.
+   */
   LockkeeperException thrownByWork() {
     if (outcome != Outcome.NOT_DONE) return this;
     var message = "the work has failed, and may have had an effect: " + getMessage();
@@ -124,7 +128,7 @@ public final class LockkeeperException extends RuntimeException {
         || is(RefusalCode.REFUSAL_CODE_SESSION_FOREIGN);
   }
 
-  /** Several threads may wait for one failure, and each gets an error with its own stack. */
+  /** Returns a copy with the caller's stack, because several threads may wait for one failure. */
   LockkeeperException forCaller() {
     var copy = new LockkeeperException(code, outcome, getMessage(), getCause());
     copy.refusal = refusal;

@@ -12,8 +12,8 @@ import lockkeeper.v1.GetNameResponse;
 import lockkeeper.v1.NameState;
 
 /**
- * Reports why the claims of a session have waited for longer than its TTL, once for each name and
- * at growing intervals. The renewer finds them, so an acquire needs no timer.
+ * Reports why a session's claims have waited longer than its TTL, per name and at growing
+ * intervals. The renewer polls for such claims, so an acquire needs no timer.
  */
 final class LongWaits {
   private static final String NO_REPLY = "the cluster does not reply: ";
@@ -38,7 +38,7 @@ final class LongWaits {
     this.ttlMs = ttlMs;
   }
 
-  /** Runs in the session's monitor. */
+  /** Must be called in the session's monitor. */
   void check(long nowMs) {
     if (nowMs < checkMs) return;
     checkMs = nowMs + Math.min(1_000, ttlMs / 10);
@@ -59,7 +59,7 @@ final class LongWaits {
       var throughout =
           own.getOrDefault(entry.getKey(), List.of()).stream()
               .filter(grant -> grant.grantedMs <= request.sinceMs)
-              // Tasks that share a semaphore take turns.
+              // Ignore own permits, because tasks that share a semaphore normally take turns.
               .filter(_ -> request.acquire.getMode() != ClaimMode.CLAIM_MODE_PERMITS)
               .toList();
       Runnable report = () -> report(entry.getKey(), name, request, throughout);
@@ -78,7 +78,7 @@ final class LongWaits {
     return byName;
   }
 
-  /** The grants are those that this session has had for the whole wait. */
+  /** {@code own} has the grants of this name that the session has held for the whole wait. */
   private void report(String text, Name name, Requests.Request request, List<Grant> own) {
     try {
       if (request.reply.isDone()) return;
@@ -109,15 +109,15 @@ final class LongWaits {
         state.getHoldersCount() > 0 && state.getHolders(0).getSessionId() != session.id();
     var reason = state.getWaitReason();
     if (!own.isEmpty() && !state.hasWaitReason()) log(text, request, describe(own), true);
-    // A candidate that may not read is most likely a healthy standby.
+    // Stay silent for a candidate that is, or probably is, a healthy standby.
     else if (request.isCampaign && (isLed || name.isDenied)) return;
     else if (!state.hasWaitReason()) log(text, request, cause, false);
-    // Another name of the claim has its own report.
+    // If the claim waits for another of its names, that name gets the report.
     else if (reason.getName().equals(text))
       log(text, request, reason.getText(), !own.isEmpty() && reason.getWaitsForOwnHold());
   }
 
-  /** Returns the state of the name, with the reason why it keeps this session out. */
+  /** Returns the state of the name, including why this session must wait for it. */
   static NameState read(Session session, String name) throws InterruptedException {
     long limitMs = Math.min(session.settings.connectTimeoutMs(), session.settings.ttlMs());
     try (var call =

@@ -3,9 +3,8 @@ package lockkeeper;
 import java.util.concurrent.Callable;
 
 /**
- * Gets a value from a source that may block or fail: DNS, or the application's supplier of tokens.
- * The last value takes the place of one that is late, so a session can move to another node without
- * that source.
+ * Gets a value from a source that may block or fail: DNS, or the application's token supplier.
+ * Falls back to the last value, so that a session can move to another node without the source.
  */
 final class Lookup<T> {
   private static final long PATIENCE_MS = 100;
@@ -23,7 +22,7 @@ final class Lookup<T> {
     this.threads = threads;
   }
 
-  /** A caller in a hurry waits until the limit only if there has never been a value. */
+  /** With {@code isInHurry}, waits only briefly if there is an earlier value to fall back on. */
   T get(long limitMs, boolean isInHurry) throws InterruptedException {
     pending().join(isInHurry && last != null ? PATIENCE_MS : limitMs);
     var known = failure;
@@ -31,10 +30,7 @@ final class Lookup<T> {
     throw known != null ? known : LockkeeperException.unavailable(source + " has not answered");
   }
 
-  /**
-   * Returns the end of an error message, which is empty unless the source has failed when it was
-   * last asked.
-   */
+  /** Returns the latest failure as a suffix for an error message, if an older value hid it. */
   String describeFailure() {
     var known = failure;
     return last == null || known == null ? "" : " (" + known.getMessage() + ")";

@@ -13,11 +13,11 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
 
 /**
- * Ends the claims of a session that reach their maximum hold. The session's monitor guards it.
+ * Ends a session's claims that reach their maximum hold. Guarded by the session's monitor.
  *
- * <p>Nodes start no lock delay at a release, so whichever request ends such a claim must carry it
- * as a cooldown. Therefore the releases wait for the requests that could otherwise be the last, and
- * a reentrant acquire and the close of the session wait for the releases.
+ * <p>Nodes start no lock delay on a release, so the last release of such a claim must carry the
+ * delay as a cooldown. These releases therefore wait for other requests on the claim. Reentrant
+ * acquires and the close of the session wait for these releases.
  */
 final class MaxHolds {
   /** A claim whose handles are lost, and which the cluster may still have. */
@@ -31,7 +31,7 @@ final class MaxHolds {
     this.session = session;
   }
 
-  /** Is called when a claim has gained or lost a grant. */
+  /** Updates the deadline after a claim has gained or lost a grant. */
   void onChanged(Grant grant, boolean isPresent) {
     if (grant.maxHoldMs > 0) {
       if (isPresent) limited.add(grant);
@@ -46,7 +46,7 @@ final class MaxHolds {
     setDeadline(grant.token());
   }
 
-  /** A kept lock was taken again, with this maximum hold, which may be 0. */
+  /** Restarts the timer when a kept lock is taken again. {@code maxHoldMs} is 0 for no limit. */
   void restart(Grant grant, long maxHoldMs) {
     if (maxHoldMs > 0) {
       listOf(grant).add(maxHoldMs);
@@ -55,7 +55,7 @@ final class MaxHolds {
     onProgress(grant);
   }
 
-  /** The block with this maximum hold, which may be 0, has ended. Its claim stays. */
+  /** Removes the maximum hold of a handle that was released while its claim stays held. */
   void end(Grant grant, long maxHoldMs) {
     if (maxHoldMs > 0 && listOf(grant).remove(Long.valueOf(maxHoldMs))) applyShortest(grant);
   }
@@ -97,7 +97,9 @@ final class MaxHolds {
     }
   }
 
-  /** Returns what this acquire must wait for so that it gets no expired token, or null. */
+  /**
+   * Returns the releases that a reentrant acquire must wait for to avoid an expired token, or null.
+   */
   CompletableFuture<Void> gateFor(AcquireRequest wanted) {
     if (!wanted.getReentrant() || expiries.isEmpty()) return null;
     return allOf(
@@ -114,7 +116,6 @@ final class MaxHolds {
   private void expire(Grant grant, String reason) {
     var grants = session.grants.withToken(grant.token());
     if (grants.isEmpty()) return;
-    // The oldest grant has the most names.
     var claim = grants.get(grants.size() - 1).request;
     long cooldownMs = 0;
     for (var each : grants) {
@@ -135,9 +136,13 @@ final class MaxHolds {
     var _ = expiry.released().whenComplete((nothing, failure) -> expiries.remove(expiry));
   }
 
-  /** Fails the grants that are on their way. The result completes when the cluster has none. */
+  /**
+   * Cancels pending reentrant acquires. The result completes when no request on the claim is in
+   * flight.
+   */
   private CompletableFuture<Void> settleOthers(AcquireRequest claim, Grant grant) {
-    // Only a claim with an owner can be entered again, and thousands may expire in one tick.
+    // Skip the scan if the claim has no owner and so cannot be reentered. Thousands may expire at
+    // once.
     if (claim.getOwner().isEmpty()) return CompletableFuture.completedFuture(null);
     for (var request : List.copyOf(session.requests.all())) {
       if (request.isWaiting() && mayReenter(request.acquire, claim))
@@ -152,7 +157,10 @@ final class MaxHolds {
     return allOf(replies);
   }
 
-  /** A full cluster keeps no cooldown. The claim itself then keeps the others out for as long. */
+  /**
+   * If the cluster refuses the cooldown, keeps the claim for that long instead, and then releases
+   * it.
+   */
   private CompletableFuture<NumberedReply> release(
       ReleaseRequest release, CompletableFuture<?> gate) {
     return session

@@ -3,7 +3,7 @@ package lockkeeper;
 import java.util.List;
 import lockkeeper.v1.NameState;
 
-/** The state of a name. Each list has the first 100 claims, and the next waiter comes first. */
+/** The state of a name. Each list has at most the first 100 claims, with waiters in queue order. */
 public record NameInfo(
     String name,
     List<ClaimInfo> holders,

@@ -36,7 +36,7 @@ final class NodeConnection implements AutoCloseable {
   private static final int MERGED_BYTES = 32 << 10;
   private static final byte[] EMPTY = {};
 
-  /** Its methods must not block. */
+  /** Receives a call's messages and its end. The methods must not block. */
   interface Listener {
     void onMessage(byte[] message) throws InvalidProtocolBufferException;
 
@@ -48,7 +48,10 @@ final class NodeConnection implements AutoCloseable {
 
   final Address address;
 
-  /** Revisions from two connections can be compared only if they have the same number here. */
+  /**
+   * Identifies the cluster's history. Revisions are comparable only between connections with the
+   * same value.
+   */
   volatile long history;
 
   private final Consumer<Throwable> onFailure;
@@ -79,7 +82,6 @@ final class NodeConnection implements AutoCloseable {
     }
   }
 
-  /** Begins a call, and returns its number. */
   int start(String method, MessageLite request, String authorization, Listener listener) {
     int call = lastCall.incrementAndGet();
     calls.put(call, listener);
@@ -107,9 +109,9 @@ final class NodeConnection implements AutoCloseable {
     if (calls.remove(call) != null) outgoing.add(new Frame(END, call, EMPTY));
   }
 
-  /** Returns at once. The reader then ends the calls. */
+  /** Returns at once. The reader thread then ends the calls. */
   @Override
-  @SuppressWarnings("Interruption") // The writer is a thread of this connection.
+  @SuppressWarnings("Interruption") // The connection owns the writer thread.
   public void close() {
     isClosed = true;
     dialer.close();
@@ -120,17 +122,17 @@ final class NodeConnection implements AutoCloseable {
     return isClosed;
   }
 
-  @SuppressWarnings("ThreadPriorityCheck") // Only speed depends on the yield.
+  @SuppressWarnings("ThreadPriorityCheck") // The yield affects only performance.
   private void writeFrames(DataOutputStream output) {
     var payload = new ByteArrayOutputStream();
     try {
       while (true) {
         var frame = outgoing.take();
-        // Callers that were woken together then add their requests, and the node gets one batch.
+        // Let callers that were woken together add their requests to this batch.
         if (frame.type() == MESSAGE) Thread.yield();
         payload.reset();
         payload.writeBytes(frame.payload());
-        // Protobuf reads messages that follow each other as one, so requests can share a frame.
+        // Protobuf parses concatenated messages as one, so requests can share a frame.
         while (payload.size() < MERGED_BYTES && continues(frame, outgoing.peek())) {
           payload.writeBytes(outgoing.remove().payload());
         }

@@ -1,18 +1,18 @@
 package lockkeeper;
 
 /**
- * The work of {@link Once} throws this to declare that it has done nothing, so that the next caller
- * may run it.
+ * Thrown by the work of {@link Once} to declare that it did nothing, so that the next caller may
+ * run it.
  */
 public final class NotDoneException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
-  /** Creates the declaration. */
+  /** Creates the exception. */
   public NotDoneException(String message) {
     super(message);
   }
 
-  /** Creates the declaration, with the error that proves it. */
+  /** Creates the exception, with the error that shows that nothing was done. */
   public NotDoneException(String message, Throwable cause) {
     super(message, cause);
   }

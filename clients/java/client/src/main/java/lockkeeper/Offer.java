@@ -12,7 +12,7 @@ import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.FinishRequest;
 
-/** One offer of a host to run a {@link Schedule}, and the run that it is given. */
+/** A host's offer to run a {@link Schedule}, and the run that it is granted. */
 final class Offer extends Attempt {
   private static final int MESSAGE_LENGTH_MAX = 200;
 
@@ -21,7 +21,7 @@ final class Offer extends Attempt {
   private CompletableFuture<Boolean> recorded;
   private boolean isStopped;
 
-  /** The thread of the run writes these. */
+  /** The run's thread writes these four fields. */
   private volatile boolean hasBegun;
 
   private volatile boolean hasEnded;
@@ -34,9 +34,7 @@ final class Offer extends Attempt {
     name = Json.quote(request.getNames(0));
   }
 
-  /**
-   * Returns the report of the cluster, or null if a run has begun. No transaction sees its lock.
-   */
+  /** Waits for a run. Returns null if one has begun, or else the cluster's report as an error. */
   LockkeeperException takeRun() throws InterruptedException {
     var options = LocalOptions.NONE.unobserved();
     var response = take(current -> current.grants.acquire(request, options, Waits.FOREVER_MS));
@@ -55,7 +53,8 @@ final class Offer extends Attempt {
   }
 
   /**
-   * Returns when the outcome is recorded, or the next offer could be given a repeat of this run.
+   * Runs the job, and waits until its outcome is recorded, so that the next offer cannot repeat the
+   * run.
    */
   void perform(Schedule.Job job, long atMostMs, StopRequest stop) throws InterruptedException {
     boolean isLost;
@@ -65,7 +64,7 @@ final class Offer extends Attempt {
       if (recorded == null) recorded = recordEnd();
       held.grant.isRecording = true;
     } catch (Error error) {
-      // Nobody would release the claim.
+      // End the session, or the claim would never be released.
       throw session.fail(error);
     }
     long waitMs = keeper.settings.connectTimeoutMs();
@@ -77,8 +76,8 @@ final class Offer extends Attempt {
           LockkeeperException.unavailable(name + " waits until its last run is recorded"));
   }
 
-  /** With a thread for the run, a loss is never taken for the caller's interrupt. */
-  @SuppressWarnings("Interruption") // The contract of a job includes it.
+  /** Runs the job in its own thread, so that an interrupt for a loss never reaches the caller. */
+  @SuppressWarnings("Interruption") // Jobs expect to be interrupted.
   private void supervise(Schedule.Job job, long atMostMs) {
     var grant = held.grant;
     long limitMs = BootClock.nowMs() + atMostMs;
@@ -118,7 +117,7 @@ final class Offer extends Attempt {
     if (failure == null) return record(outcome(message == null ? "" : message));
     if (!isStopped && !held.isRevoked()) return record(outcome(failureText()).setFailed(true));
     if (request.getRepeatable() || isNotDone(failure)) return record(notDone());
-    // Without an outcome, the run counts as interrupted.
+    // Release without an outcome, so that the run counts as interrupted.
     held.abandon();
     return CompletableFuture.completedFuture(true);
   }
@@ -145,7 +144,9 @@ final class Offer extends Attempt {
     if (error != null) listener.accept(error.withMaxHoldExceeded(loss != null));
   }
 
-  /** The program's own {@code toString} or {@code getMessage} may fail, or recurse for ever. */
+  /**
+   * Falls back to the class name, because the exception's {@code toString} may throw or recurse.
+   */
   private String failureText() {
     try {
       return Objects.requireNonNull(failure.toString());
@@ -154,7 +155,7 @@ final class Offer extends Attempt {
     }
   }
 
-  /** The cluster refuses broken text, and takes U+FFFD for that. */
+  /** Truncates the message, and replaces U+FFFD, which the cluster rejects as broken text. */
   private static FinishRequest.Builder outcome(String message) {
     var bytes =
         message.substring(0, Math.min(message.length(), MESSAGE_LENGTH_MAX)).getBytes(UTF_8);

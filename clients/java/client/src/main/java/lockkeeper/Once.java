@@ -10,7 +10,7 @@ import lockkeeper.v1.ClaimMode;
  * the key. An instance is immutable.
  *
  * <p>Inside a Spring transaction that may write, the result is recorded at the commit, and a
- * rollback makes the key unknown. Until then, only the same thread gets it.
+ * rollback makes the outcome unknown. Until then, only the same thread gets the result.
  */
 public final class Once {
   static final String UNKNOWN = "(unknown)";
@@ -19,7 +19,7 @@ public final class Once {
   /** The work for a key. It runs in the caller's thread. */
   @FunctionalInterface
   public interface Work {
-    /** Returns the result, which may be null and takes up to 16,384 bytes as JSON. */
+    /** Returns the result, which may be null. Its JSON is limited to 16,384 bytes. */
     String run(Held key) throws Exception;
   }
 
@@ -54,7 +54,7 @@ public final class Once {
   }
 
   /**
-   * Sets how long other callers wait for the result of one that has lost its session. The default
+   * Sets how long other callers wait for the result if this caller loses its session. The default
    * is the TTL.
    */
   public Once withLockDelay(Duration time) {
@@ -75,7 +75,7 @@ public final class Once {
     return new Once(keeper, key, keepMs, fingerprint, lockDelayMs, options.withMaxHold(time));
   }
 
-  /** Runs work whose result is a text, or returns the text of an earlier run. */
+  /** Runs work that returns a string, or returns the string from an earlier run. */
   public String run(Work work) throws InterruptedException {
     var json = perform(work, Json::quote);
     if (json == null || json.equals("null")) return null;

@@ -14,8 +14,8 @@ public enum Outcome {
   UNKNOWN;
 
   /**
-   * Returns true if the error, a cause or a suppressed error is one of this library about a step
-   * that is done or unknown.
+   * Returns true if the error, a cause or a suppressed error is a {@link LockkeeperException} whose
+   * outcome is done or unknown.
    */
   public static boolean reportsEffect(Throwable error) {
     return reportsEffect(error, new HashSet<>());

@@ -4,14 +4,14 @@ import java.util.List;
 import java.util.function.Consumer;
 import lockkeeper.internal.HoldObserver.Transaction;
 
-/** The result of {@link Once} while the transactions that have the rows of its work are open. */
+/** A result of {@link Once} that waits for the work's transactions to commit. */
 final class PendingResult {
   final String fingerprint;
   final String text;
   private final Consumer<Boolean> onDecided;
   private int open;
 
-  /** The listener learns once whether all the rows were committed. */
+  /** {@code onDecided} is called once, with true if all the transactions committed. */
   PendingResult(String fingerprint, String text, Consumer<Boolean> onDecided) {
     this.fingerprint = fingerprint;
     this.text = text;
@@ -23,7 +23,7 @@ final class PendingResult {
     for (var each : transactions) each.onOutcome(this::onOutcome);
   }
 
-  /** A transaction of JTA may end in another thread. */
+  /** Synchronized, because a JTA transaction may end in another thread. */
   private synchronized void onOutcome(boolean isCommitted) {
     if (open == 0) return;
     open = isCommitted ? open - 1 : 0;

@@ -15,7 +15,6 @@ import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.WatchRequest;
 import lockkeeper.v1.WatchResponse;
 
-/** Reads and watches one name or prefix, on the connection of the keeper's session. */
 record Reads(Keeper keeper, String name) {
   interface Watcher {
     void onResponse(WatchResponse response) throws InterruptedException;
@@ -62,7 +61,7 @@ record Reads(Keeper keeper, String name) {
       try {
         return read.until(endMs);
       } catch (LockkeeperException error) {
-        // A token may have just expired. NOT_HELD means that the last claim of a page has left.
+        // Retry once for an expired token, and whenever a page's last claim has left (NOT_HELD).
         boolean mayPass =
             failures == 0 ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (!mayPass && !error.is(RefusalCode.REFUSAL_CODE_NOT_HELD)) throw error;
@@ -72,10 +71,6 @@ record Reads(Keeper keeper, String name) {
     }
   }
 
-  /**
-   * Continues through outages, until the thread is interrupted, the watcher throws, or the call is
-   * refused.
-   */
   void watch(Watcher watcher) throws InterruptedException {
     var request = WatchRequest.newBuilder().setName(name);
     var outage = new WatchOutage(keeper, name);
@@ -85,7 +80,7 @@ record Reads(Keeper keeper, String name) {
       boolean isInWatcher = false;
       try {
         var connection = connection(Waits.FOREVER_MS);
-        // The revisions of a cluster that was replaced mean nothing to the new one.
+        // Start over if the cluster was replaced, because the old revisions mean nothing there.
         if (connection.history != history) request.clearAfterRevision();
         history = connection.history;
         try (var call = start(connection, "Watch", request.build(), WatchResponse.parser())) {
@@ -102,7 +97,7 @@ record Reads(Keeper keeper, String name) {
           }
         }
       } catch (LockkeeperException error) {
-        // A watch ends when its token expires, and continues with the next one.
+        // A running watch ends when its bearer token expires, so retry with a new token.
         boolean mayPass =
             hasBegun ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (isInWatcher || !mayPass) throw error;

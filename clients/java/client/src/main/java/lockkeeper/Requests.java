@@ -14,22 +14,22 @@ import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
 
 /**
- * Numbers the requests of a session, and repeats each until it is answered. The session's monitor
- * guards it.
+ * Numbers a session's requests, and resends each until it is answered. Guarded by the session's
+ * monitor.
  */
 final class Requests {
   static final class Request {
-    /** Its dependents run in the session's monitor, so they are never code of the application. */
+    /** Completed in the session's monitor, so its dependents must never run application code. */
     final CompletableFuture<NumberedReply> reply = new CompletableFuture<>();
 
-    /** These four are set for an acquire. Its cancellation keeps the first. */
+    /** These four fields are set only for an acquire. A cancellation sets only the first. */
     AcquireRequest acquire;
 
     CompletableFuture<Grants.Reply> granted;
     boolean isCampaign;
     long sinceMs;
 
-    /** This is the message of the last refusal after which the request was repeated, or null. */
+    /** The message of the last refusal that caused a retry, or null. */
     volatile String lastRefusal;
 
     private NumberedRequest message;
@@ -41,7 +41,10 @@ final class Requests {
       return granted != null;
     }
 
-    /** An offer waits for as long as its job is not due, unless a node has just refused it. */
+    /**
+     * True for a schedule's offer that is simply waiting for its run, not backing off after a
+     * refusal.
+     */
     boolean isWaitingOffer() {
       return acquire.hasSchedule() && (lastRefusal == null || repeatAtMs == Waits.FOREVER_MS);
     }
@@ -53,10 +56,10 @@ final class Requests {
 
   private final Consumer<NumberedRequest> sender;
 
-  /** These are the unanswered requests by slot, oldest first. */
+  /** The unanswered requests by slot, oldest first. */
   private final Map<Integer, Request> pending = new LinkedHashMap<>();
 
-  /** These are the last replies of the free slots. */
+  /** The last reply of each free slot, which gives the slot's number and seq. */
   private final Deque<NumberedReply> free = new ArrayDeque<>();
 
   private int slots;
@@ -65,7 +68,7 @@ final class Requests {
     this.sender = sender;
   }
 
-  /** Sends the request when the gate has completed, or at once if that is null. */
+  /** Sends the request when the gate completes, or at once if the gate is null. */
   Request submit(NumberedRequest.Builder message, CompletableFuture<?> gate) {
     var request = add(message);
     if (gate == null) {
@@ -132,7 +135,6 @@ final class Requests {
             .toArray(CompletableFuture<?>[]::new));
   }
 
-  /** The refusal is null if the request has succeeded. */
   void onReply(NumberedReply reply, LockkeeperException refusal) {
     var request = pending.get(reply.getSlot());
     if (request == null || request.message.getSeq() != reply.getSeq()) return;
@@ -143,7 +145,7 @@ final class Requests {
       request.lastRefusal = refusal.getMessage();
       return;
     }
-    // The acquire has the same numbers as its cancellation, and may be answered first.
+    // Ignore a reply to the cancelled acquire, which has the same slot and seq.
     if (request.message.hasCancel() && !reply.hasCancel()) return;
     pending.remove(reply.getSlot());
     free.push(reply);
@@ -173,7 +175,7 @@ final class Requests {
   }
 
   private void send(Request request) {
-    // If memory runs out here, the next tick repeats the request.
+    // Mark the request as due, so that the next tick resends it if memory runs out here.
     request.repeatAtMs = 0;
     request.isHeldBack = false;
     sender.accept(request.message);

@@ -11,8 +11,7 @@ import java.util.stream.Stream;
 import lockkeeper.v1.Topology;
 
 /**
- * Chooses the next node, and remembers how to reach each and what was wrong with it. It outlives
- * sessions.
+ * Chooses the next node to try, and remembers each node's address and last failure across sessions.
  */
 final class Route {
   final Lookup<String> token;
@@ -42,9 +41,7 @@ final class Route {
     return Stream.concat(given.stream(), members.values().stream()).distinct().toList();
   }
 
-  /**
-   * Returns the address of this member if it has one, or else the one that was tried longest ago.
-   */
+  /** Returns the preferred member's address if known, or else the least recently tried address. */
   synchronized Address next(int preferredId) {
     var candidates = isBehindProxy && attempts % 2 == 0 ? given : all();
     var oldest =
@@ -55,7 +52,9 @@ final class Route {
     return next;
   }
 
-  /** Returns the cluster that must answer at an address. Any may at one that the user gave. */
+  /**
+   * Returns the cluster that must answer at an address, or ANY for an address that the user gave.
+   */
   synchronized ClusterIdentity expectedAt(Address address) {
     return given.contains(address) ? ClusterIdentity.ANY : cluster;
   }
@@ -72,7 +71,7 @@ final class Route {
     failures.clear();
   }
 
-  /** The attached node works, so earlier failures explain no later error. */
+  /** Forgets earlier failures, which would only mislead in later error messages. */
   synchronized void onRenewed() {
     failures.clear();
   }
@@ -81,7 +80,7 @@ final class Route {
     failures.put(address, reason);
   }
 
-  /** Returns the end of an error message, which is empty if nothing has failed. */
+  /** Returns a suffix for an error message, which is empty if nothing has failed. */
   synchronized String describeFailures() {
     var text = new StringBuilder();
     failures.forEach(

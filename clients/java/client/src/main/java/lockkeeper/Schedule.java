@@ -11,11 +11,11 @@ import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 
 /**
- * Runs a job on one of all hosts with the same schedule. The cluster decides when a run is due, and
- * records what has become of it. An instance is immutable.
+ * Runs a job on one of the hosts that share a schedule. The cluster decides when a run is due, and
+ * records its outcome. An instance is immutable.
  */
 public final class Schedule {
-  /** The pause after a failed offer has this many steps, so that a close ends it soon. */
+  /** The pause after a failed offer is split into steps, so that a close can cut it short. */
   private static final int PAUSE_STEPS = 10;
 
   private static final int CRON_BYTES_MAX = 1_024;
@@ -23,8 +23,8 @@ public final class Schedule {
   /**
    * One run of a job.
    *
-   * @param lock the lock of the name, which has the token
-   * @param due the time of the cron expression that this run is for, also if it is late or repeated
+   * @param lock the schedule's lock, which has the fencing token
+   * @param due the cron time that this run is for, even if the run is late or repeated
    */
   public record Run(Held lock, Optional<Instant> due) {}
 
@@ -33,7 +33,7 @@ public final class Schedule {
   public interface Job {
     /**
      * Works until it is finished or its thread is interrupted. Returns a short message for the
-     * record of the run, or null. So it cannot return a future or a publisher instead of working.
+     * run's record, or null.
      */
     String run(Run run) throws Exception;
   }
@@ -58,9 +58,10 @@ public final class Schedule {
     }
 
     /**
-     * Lets no further run begin here, and returns when the run in progress has ended by itself. An
-     * interrupt does not end that wait, and is kept. A call from the job or the listener does not
-     * wait, and nor does a shutdown hook once one of those has called {@link System#exit}.
+     * Lets no further run begin on this host, and waits for the run in progress to end. An
+     * interrupt does not end the wait, and the thread's interrupt flag is preserved. It does not
+     * wait when called from the job or the listener, or once either of them has called
+     * {@link System#exit}.
      */
     public void stop() {
       request.make();
@@ -70,7 +71,10 @@ public final class Schedule {
         Threads.join(loop, BootClock.nowMs() + Waits.POLL_MS);
     }
 
-    /** Such a thread never ends: it waits for the shutdown hooks, which may be waiting for it. */
+    /**
+     * A thread in System.exit waits for the shutdown hooks, so a hook that joined it would
+     * deadlock.
+     */
     private static boolean isExiting(Thread thread) {
       if (thread == null) return false;
       for (var frame : thread.getStackTrace())
@@ -106,12 +110,14 @@ public final class Schedule {
     this.listener = listener;
   }
 
-  /** Runs at these times of UTC: five fields, or six that begin with the second. */
+  /**
+   * Runs at the times of a cron expression, in UTC. It has five fields, or six with seconds first.
+   */
   public Schedule cron(String expression) {
     return cron(expression, ZoneOffset.UTC);
   }
 
-  /** Runs at these times of a place, such as Europe/Berlin. */
+  /** Runs at the times of a cron expression in a named time zone, such as Europe/Berlin. */
   public Schedule cron(String expression, ZoneId zone) {
     var text = Arguments.text("the cron expression", expression, CRON_BYTES_MAX);
     var place = Arguments.present("the zone", zone).equals(ZoneOffset.UTC) ? "UTC" : zone.getId();
@@ -130,13 +136,13 @@ public final class Schedule {
     return new Schedule(keeper, request, ms, listener);
   }
 
-  /** Lets no run begin within this time of the start of another. */
+  /** Sets the minimum time between the starts of two runs. */
   public Schedule atLeast(Duration time) {
     long ms = Arguments.millis("the distance of runs", time, 0, Arguments.DELAY_MS_MAX);
     return with(next -> next.getScheduleBuilder().setAtLeastMs(ms));
   }
 
-  /** Lets a run wait if it cannot begin at its time. Otherwise it is skipped. */
+  /** Queues a run that cannot begin on time, instead of skipping it. */
   public Schedule queueWhenLate() {
     return with(next -> next.getScheduleBuilder().setQueueWhenLate(true));
   }
@@ -146,27 +152,27 @@ public final class Schedule {
     return with(next -> next.setRepeatable(true));
   }
 
-  /** Shows operators which host this is. */
+  /** Sets the label that identifies this host to operators. */
   public Schedule withLabel(String label) {
     var text = Arguments.line("the label", label, Arguments.LABEL_BYTES_MAX);
     return with(next -> next.setLabel(text));
   }
 
   /**
-   * Gives the listener the errors of runs and outages, {@link ErrorCode#MISSED} for a run that is
-   * skipped or held up, and {@link ErrorCode#NO_RESULT} for one that was interrupted. By default
-   * they are logged. It runs in the thread of {@link #run} or {@link #start}, and ends the schedule
-   * if it throws.
+   * Sets the listener for errors, which are logged by default. It gets the errors of runs and
+   * outages, {@link ErrorCode#MISSED} for a skipped or blocked run, and {@link ErrorCode#NO_RESULT}
+   * for an interrupted run. It runs in the thread of {@link #run} or {@link #start}, and ends the
+   * schedule if it throws.
    */
   public Schedule onError(Consumer<LockkeeperException> listener) {
     return new Schedule(keeper, request, atMostMs, Arguments.present("the listener", listener));
   }
 
   /**
-   * Runs the job in a new thread whenever this host has a run, and goes on through outages and
-   * failed runs. It ends when this thread is interrupted, and throws {@link ErrorCode#CLOSED} or
-   * {@link ErrorCode#INVALID}. An interrupt, a close, a loss and the limit all interrupt a run, and
-   * this waits for its end.
+   * Runs the job in a new thread whenever this host is granted a run, and continues through outages
+   * and failed runs. It ends with an interrupt, {@link ErrorCode#CLOSED} or
+   * {@link ErrorCode#INVALID}. An interrupt, a close, a loss or the time limit interrupts the job,
+   * and this method waits for the job to end.
    */
   public void run(Job job) throws InterruptedException {
     check(job);
@@ -174,8 +180,9 @@ public final class Schedule {
   }
 
   /**
-   * Is like {@link #run}, in a new thread that keeps the process running. It ends when the result
-   * is stopped or the keeper is closed, and after the listener has got {@link ErrorCode#INVALID}.
+   * Works like {@link #run}, in a new thread that keeps the process alive. The thread ends on
+   * {@link Started#stop}, when the keeper is closed, or after passing {@link ErrorCode#INVALID} to
+   * the listener.
    */
   public Started start(Job job) {
     check(job);
@@ -201,7 +208,6 @@ public final class Schedule {
     }
   }
 
-  /** A request to stop ends this with an {@link InterruptedException}. */
   private void keepOffering(Job job, StopRequest stop) throws InterruptedException {
     for (int failures = 0; ; ) {
       var offer = new Offer(keeper, request.toBuilder(), listener);

@@ -19,12 +19,12 @@ import lockkeeper.v1.SessionCredentials;
 import lockkeeper.v1.Topology;
 
 /**
- * Keeps one session alive and attached. Its monitor guards all its parts. No thread of the
- * application waits or does I/O in that monitor, and no code of the application runs in it.
+ * Keeps one session alive and attached. Its monitor guards all its parts. Application threads never
+ * wait or do I/O in the monitor, and application code never runs in it.
  */
 final class Session {
   static {
-    // A class that is first used while the heap is full stays unusable, so these are loaded early.
+    // Load these classes early, because a class first used on a full heap stays unusable.
     var _ =
         List.of(
             LockkeeperException.closed(),
@@ -47,7 +47,7 @@ final class Session {
   final Closing closing = new Closing(this);
   final CompletableFuture<LockkeeperException> ended = new CompletableFuture<>();
 
-  /** These run in the monitor when the session ends, and perhaps more than once. */
+  /** Listeners that run in the monitor when the session ends, possibly more than once. */
   final Set<Runnable> endListeners = ConcurrentHashMap.newKeySet();
 
   private final LongWaits longWaits;
@@ -56,7 +56,7 @@ final class Session {
   private final long openByMs;
   private CompletableFuture<NodeConnection> nextConnection = new CompletableFuture<>();
 
-  /** These two are null until the first welcome. */
+  /** The attachment and the lease are null until the first welcome. */
   private Attachment current;
 
   private volatile Lease lease;
@@ -91,8 +91,8 @@ final class Session {
   }
 
   /**
-   * Ends the session after an error that may have left its state half changed, such as a full heap.
-   * This allocates nothing, and leaves the rest to the renewer.
+   * Marks the session as failed after an error that may have corrupted its state, such as a full
+   * heap. Allocates nothing, and leaves the cleanup to the renewer.
    */
   <T extends Throwable> T fail(T error) {
     if (failure == null) failure = error;
@@ -100,7 +100,7 @@ final class Session {
     return error;
   }
 
-  /** Runs until all handles and waits of the session have ended, whatever is thrown. */
+  /** The renewer's loop. It survives any error, and runs until the session is cleaned up. */
   private void renew() {
     // A tick is well below the margin of the lease, so a holder is notified in time.
     long tickMs = Math.max(5, Math.min(100, settings.ttlMs() / 100));
@@ -111,7 +111,7 @@ final class Session {
         if (!tick()) return;
         pauseMs = tickMs;
       } catch (OutOfMemoryError full) {
-        // Each step of a tick can be repeated, so a heap that is full for a moment costs no lock.
+        // A tick can safely be retried, so a briefly full heap loses no lock.
         pauseMs = Math.min(tickMs, Threads.RETRY_MS);
       } catch (RuntimeException | Error error) {
         if (failure == null) failure = error;
@@ -120,13 +120,13 @@ final class Session {
     }
   }
 
-  /** Reads the clock, so it is right even just after a freeze. */
+  /** Reads the clock, so the result is correct even right after a freeze. */
   boolean isOver() {
     return (ended.isDone() || failure != null || lease == null || lease.isOver(BootClock.nowMs()))
         && endIfDue();
   }
 
-  /** Returns false at the limit, and throws if the session has ended without completing this. */
+  /** Waits for the future. Returns false on a timeout, and throws if the session ends first. */
   boolean await(Future<?> future, long limitMs) throws InterruptedException {
     for (long leftMs = limitMs; ; leftMs -= Waits.POLL_MS) {
       if (Waits.isDone(future, Math.min(leftMs, Waits.POLL_MS))) return true;
@@ -185,7 +185,6 @@ final class Session {
     cleanUp();
   }
 
-  /** The renewer repeats this if it runs out of memory. */
   private void cleanUp() {
     var reason = ended.join();
     grants.loseAll(reason.getMessage());
@@ -197,7 +196,7 @@ final class Session {
     isCleanedUp = true;
   }
 
-  /** Returns false when nothing is left to do. */
+  /** Returns false once the session is over and cleaned up. */
   private synchronized boolean tick() {
     if (isOver()) {
       if (!isCleanedUp) cleanUp();
@@ -221,9 +220,6 @@ final class Session {
     if (isAttached()) current.send(request);
   }
 
-  // The attacher calls the following methods.
-
-  /** Returns false when the session is over. */
   synchronized boolean awaitNeedToMove() throws InterruptedException {
     while (!isOver() && isOpen() && leaderToTry == 0 && current.isHealthy(BootClock.nowMs()))
       wait();
@@ -231,8 +227,7 @@ final class Session {
   }
 
   /**
-   * Each leader is tried once, because this client may be unable to reach it. Returns 0 if there is
-   * none to try.
+   * Returns the leader to move to, or 0. Each is tried only once, because it may be unreachable.
    */
   synchronized int takeLeaderToTry() {
     int id = leaderToTry;
@@ -256,7 +251,10 @@ final class Session {
     connection.close();
   }
 
-  /** Continues on a stream that was welcomed, unless the old node has replied meanwhile. */
+  /**
+   * Switches to a welcomed stream, unless the current one has recovered and this is no move to the
+   * leader.
+   */
   synchronized boolean adopt(Attachment next, boolean isToLeader) {
     if (isOver()) return false;
     var welcome = next.welcome.join();
@@ -281,8 +279,6 @@ final class Session {
     return true;
   }
 
-  // The streams call the following methods.
-
   void onResponse(Attachment from, AttachResponse response) {
     wakeups.after(() -> apply(from, response));
   }
@@ -290,7 +286,7 @@ final class Session {
   private void apply(Attachment from, AttachResponse response) {
     if (isOver() || !isOpen()) return;
     from.onHeard();
-    // A repeated grant may come in one frame with its loss.
+    // Handle notices first, because a repeated grant may share a frame with its loss.
     response.getNoticesList().forEach(grants::onNotice);
     for (var reply : response.getRepliesList()) onReply(from, reply);
     if (response.hasTopology() && from == current) onTopology(response.getTopology());

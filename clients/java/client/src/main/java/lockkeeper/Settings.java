@@ -9,8 +9,8 @@ import javax.net.ssl.SSLContext;
 import lockkeeper.internal.Variables;
 
 /**
- * Says how to connect. What you leave out comes from the variables {@code LOCKKEEPER_*}, or has a
- * default.
+ * The options for connecting. Unset options come from the {@code LOCKKEEPER_*} variables or have
+ * defaults.
  */
 public final class Settings {
   private List<Address> addresses;
@@ -25,7 +25,10 @@ public final class Settings {
   private boolean isTokenLocal;
   private boolean isLazy;
 
-  /** The suppliers are called for each connection. Without TLS, the first one is null. */
+  /**
+   * The final settings. The suppliers are called for each connection; {@code tls} is null without
+   * TLS.
+   */
   record Chosen(
       List<Address> addresses,
       long ttlMs,
@@ -41,7 +44,7 @@ public final class Settings {
     isTokenLocal = token != null;
   }
 
-  /** Names some nodes as host:port, separated by commas. The client learns of the others. */
+  /** Sets a comma-separated list of host:port addresses. The client discovers the other nodes. */
   public Settings addresses(String addresses) {
     this.addresses = Address.parseAll(Arguments.present("the list of addresses", addresses));
     return this;
@@ -62,7 +65,7 @@ public final class Settings {
     return this;
   }
 
-  /** Sets what operators see of this client. */
+  /** Sets the label that identifies this client to operators. */
   public Settings label(String label) {
     this.label = Arguments.line("the label", label, Arguments.LABEL_BYTES_MAX);
     return this;
@@ -132,7 +135,7 @@ public final class Settings {
         () -> supplier == null ? "" : Credentials.authorization(supplier.get());
     var chosen = new Chosen(nodes, ttlMs, connectTimeoutMs, label, tls, authorization);
     if (!isLazy) return Keeper.open(chosen);
-    // Bad files fail now. A supplier of the application may need a service that is down, too.
+    // Fail now on bad files. Skip the application's token supplier, whose service may be down.
     if (tls != null) Arguments.present("the context", tls.get());
     if (isTokenLocal) Arguments.present("the token", authorization.get());
     return new Keeper(chosen);

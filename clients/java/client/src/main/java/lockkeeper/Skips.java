@@ -6,11 +6,11 @@ import lockkeeper.internal.Intervals;
 import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 
-/** Reports the runs of a job that are skipped, unless another host has just taken its turn. */
+/** Reports a job's skipped runs, except when another host has simply run it first. */
 final class Skips {
   private static final int NAMES_MAX = 10_000;
 
-  /** Only the inspector uses these fields. */
+  /** Only the inspector thread uses these fields. */
   private static final class Name {
     Intervals intervals;
     boolean isDenied;
@@ -39,7 +39,7 @@ final class Skips {
         var cause = state.hasWaitReason() ? ": " + state.getWaitReason().getText() : "";
         Reports.inform("a run of " + Json.quote(text) + " was skipped" + cause);
       } else {
-        // The name is healthy, so the next look comes after the shortest interval.
+        // The name is healthy, so reset the interval to its minimum.
         name.intervals = new Intervals(ttlMs);
         name.intervals.takeIfDue(BootClock.nowMs());
       }

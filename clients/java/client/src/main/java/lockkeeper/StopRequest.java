@@ -1,8 +1,8 @@
 package lockkeeper;
 
 /**
- * Ends the loop of a {@link Schedule} between two runs. It interrupts the loop only while that
- * waits for a run, so neither a job nor a listener notices it.
+ * Ends the loop of a {@link Schedule} between two runs. It interrupts the loop only while the loop
+ * waits for a run, so no job or listener sees the interrupt.
  */
 final class StopRequest {
   @FunctionalInterface
@@ -13,7 +13,7 @@ final class StopRequest {
   private boolean isMade;
   private Thread waiter;
 
-  @SuppressWarnings("Interruption") // The thread is our own.
+  @SuppressWarnings("Interruption") // The library owns the thread.
   synchronized void make() {
     if (!isMade && waiter != null) waiter.interrupt();
     isMade = true;
@@ -23,7 +23,7 @@ final class StopRequest {
     return isMade;
   }
 
-  /** Waits until the request is made. Its interrupt does not outlast this call. */
+  /** Runs a wait that a stop request interrupts. That interrupt is cleared before returning. */
   <T> T interrupting(Wait<T> wait) throws InterruptedException {
     synchronized (this) {
       if (isMade) throw new InterruptedException();

@@ -28,7 +28,7 @@ record Terms(Keeper keeper, Claim claim, String activity) {
       } catch (LockkeeperException error) {
         if (error.code() != ErrorCode.UNAVAILABLE && error.code() != ErrorCode.LOCK_LOST)
           throw error;
-        // An attempt that has lasted this long has had a healthy session.
+        // An attempt that lasted this long had a healthy session, so it resets the failure count.
         long failingMs = keeper.settings.connectTimeoutMs() + 2 * keeper.settings.ttlMs();
         if (BootClock.nowMs() - beganMs > failingMs) failures.reset();
         failures.pauseAfter(error);
@@ -37,10 +37,10 @@ record Terms(Keeper keeper, Claim claim, String activity) {
   }
 
   /**
-   * Returns false if the claim has ended first. With a thread for the term, a loss is never
-   * taken for the caller's interrupt. Stopping the term needs no memory.
+   * Runs the term in its own thread, so that an interrupt for a loss never reaches the caller.
+   * Returns false if the claim ended first. Stopping the term allocates nothing.
    */
-  @SuppressWarnings("Interruption") // The contract of a term includes it.
+  @SuppressWarnings("Interruption") // Terms expect to be interrupted.
   private boolean serve(Held held, Term term) throws InterruptedException {
     var grant = held.grant;
     var failure = new AtomicReference<Throwable>();

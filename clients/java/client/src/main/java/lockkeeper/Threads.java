@@ -13,13 +13,13 @@ final class Threads {
   static final long RETRY_MS = 20;
   private static final String CLOSER = "closer";
 
-  /** Calls the logger, which may block. */
+  /** The lane that calls the logger, which may block. */
   final Lane reporter = new Lane(this, "reporter");
 
-  /** Asks the cluster for the cause of a report. */
+  /** The lane that asks the cluster why a claim waits or was skipped. */
   final Lane inspector = new Lane(this, "inspector");
 
-  /** Keeps the process alive until the release that follows a close has its reply. */
+  /** The lane that keeps the process alive until releases after a close are answered. */
   final Lane closer = new Lane(this, CLOSER);
 
   private final Lane notifier = new Lane(this, "notifier");
@@ -40,7 +40,7 @@ final class Threads {
     return thread;
   }
 
-  /** Starts a thread that a session cannot do without. The handler must allocate nothing. */
+  /** Starts a thread that a session cannot do without. {@code onFailure} must not allocate. */
   Thread startVital(String job, Runnable task, Consumer<Throwable> onFailure) {
     return start(
         job,
@@ -54,8 +54,8 @@ final class Threads {
   }
 
   /**
-   * Thousands of listeners may be due at once, and the thread that renews must not have to start
-   * them all.
+   * Starts the listener's thread from the notifier, because starting thousands would delay
+   * renewals.
    */
   void startListener(Runnable listener) {
     notifier.execute(
@@ -71,7 +71,6 @@ final class Threads {
         });
   }
 
-  /** Returns false if a task still waits for its thread. */
   boolean resumeLanes() {
     return notifier.resume() && reporter.resume() && inspector.resume() && closer.resume();
   }
@@ -82,7 +81,7 @@ final class Threads {
     LockSupport.parkNanos(ms * 1_000_000);
   }
 
-  /** Some threads run code of the application, so there is a limit. */
+  /** Waits for the keeper's threads, with a limit, because some run application code. */
   void awaitEnd(long limitMs) {
     long endMs = BootClock.nowMs() + limitMs;
     started.remove(Thread.currentThread());
@@ -93,7 +92,7 @@ final class Threads {
     }
   }
 
-  /** Keeps an interrupt for later, and also works while the heap is full. */
+  /** Joins until {@code endMs}, and preserves the interrupt flag. Works on a full heap. */
   static void join(Thread thread, long endMs) {
     boolean wasInterrupted = false;
     while (thread.isAlive() && BootClock.nowMs() < endMs) {

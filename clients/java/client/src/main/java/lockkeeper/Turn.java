@@ -11,7 +11,7 @@ import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.FinishRequest;
 import lockkeeper.v1.StoredResult;
 
-/** One caller's claim on a key of {@link Once}, and the recording of how its work has ended. */
+/** One caller's claim on a key of {@link Once}. It runs the work and records the outcome. */
 final class Turn extends Attempt {
   private static final long CALLER_WAITS_MS = 60_000;
 
@@ -44,7 +44,7 @@ final class Turn extends Attempt {
     var kept = keeper.acquirer.keptLocks(false);
     var pending = kept == null ? null : kept.resultOf(key);
     if (pending == null) return null;
-    // As in the cluster, a call without a fingerprint agrees with any other.
+    // As in the cluster, an empty fingerprint matches any other.
     var given = request.getFingerprint();
     if (!given.isEmpty() && !pending.fingerprint.isEmpty() && !given.equals(pending.fingerprint)) {
       throw new LockkeeperException(
@@ -54,7 +54,7 @@ final class Turn extends Attempt {
     return StoredResult.newBuilder().setData(pending.text).build();
   }
 
-  /** Returns false if no transaction is open. Otherwise its end decides what is recorded. */
+  /** Defers recording the result until the open transactions end. Returns false if none is open. */
   private boolean finishAtCommit(String text) {
     var transactions = keeper.acquirer.observer.transactions();
     if (transactions.isEmpty()) return false;
@@ -78,7 +78,6 @@ final class Turn extends Attempt {
     return true;
   }
 
-  /** Returns the result as JSON. */
   String run(Once.Work work, Function<String, String> toJson) {
     String result;
     try {
@@ -89,7 +88,9 @@ final class Turn extends Attempt {
     return recorded(() -> succeeded(result, toJson));
   }
 
-  /** If the heap is full, the key must not stay held by work that has ended. */
+  /**
+   * Ends the session on an Error such as a full heap, so that finished work does not keep its key.
+   */
   private <T> T recorded(Supplier<T> recording) {
     try {
       return recording.get();
@@ -125,8 +126,7 @@ final class Turn extends Attempt {
   }
 
   /**
-   * The error that it returns is not a declaration, so the work around a nested call does not count
-   * as not done.
+   * Records the failure, and wraps it, so that a NotDoneException does not apply to enclosing work.
    */
   private LockkeeperException failed(Throwable error) {
     if (error instanceof InterruptedException) Thread.currentThread().interrupt();

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeoutException;
 final class Waits {
   static final long FOREVER_MS = Long.MAX_VALUE / 2;
 
-  /** A wake-up can be lost while the heap is full, so a long wait looks at its state this often. */
+  /** A long wait rechecks its state this often, because a wake-up can be lost on a full heap. */
   static final long POLL_MS = 2_000;
 
   private Waits() {}
@@ -24,7 +24,6 @@ final class Waits {
     return resultNow(future);
   }
 
-  /** The future must be done. */
   static <T> T resultNow(CompletableFuture<T> future) {
     try {
       return future.join();
@@ -44,7 +43,7 @@ final class Waits {
     }
   }
 
-  /** A clean-up must finish in an interrupted thread too, so this keeps an interrupt for later. */
+  /** Waits through interrupts, so that cleanup can finish, and then restores the interrupt flag. */
   static boolean isDoneDespiteInterrupts(Future<?> future, long limitMs) {
     long endMs = BootClock.nowMs() + limitMs;
     boolean wasInterrupted = false;

@@ -6,25 +6,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
 /**
- * Wakes the callers of a frame of replies only when the session's monitor is free. Each would
- * otherwise block on it at once.
+ * Delays waking the callers of a frame's replies until the session's monitor is free, so that they
+ * do not all block on it.
  */
 final class Wakeups {
   private final Object monitor;
 
-  /** This is null between frames. */
   private List<Runnable> postponed;
 
   Wakeups(Object monitor) {
     this.monitor = monitor;
   }
 
-  /** Returns what a caller waits for in place of the reply. */
   Future<?> of(CompletableFuture<?> reply) {
     return reply.handleAsync((answer, failure) -> null, this::wake);
   }
 
-  /** Runs the step in the monitor, and then wakes those whose replies it has completed. */
+  /** Runs the step in the monitor, and then wakes the callers whose replies it completed. */
   void after(Runnable step) {
     List<Runnable> due = new ArrayList<>();
     try {

@@ -5,11 +5,11 @@ import java.util.function.Consumer;
 import lockkeeper.v1.WatchResponse;
 
 /**
- * The state of a name, or the change of one claim.
+ * The state of a name, or a change to one claim.
  *
- * @param kind is state, queued, granted, updated or left
- * @param state is present if the kind is state
- * @param claim is present otherwise, as it is after the change
+ * @param kind state, queued, granted, updated or left
+ * @param state present if the kind is state
+ * @param claim the claim after the change, present for all other kinds
  */
 public record WatchEvent(String kind, Optional<NameInfo> state, Optional<ClaimInfo> claim) {
   static void forEachIn(WatchResponse response, Consumer<WatchEvent> observer) {

@@ -3,7 +3,7 @@ package lockkeeper;
 import lockkeeper.internal.Intervals;
 import lockkeeper.internal.Reports;
 
-/** Paces the attempts of an observer, and warns when they have failed for the connect timeout. */
+/** Backs off between a read's retries, and warns once they have failed for the connect timeout. */
 final class WatchOutage {
   private final String name;
   private final long warnFromMs;

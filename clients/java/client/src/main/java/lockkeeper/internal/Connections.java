@@ -3,16 +3,16 @@ package lockkeeper.internal;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** Asks a connection to PostgreSQL about its transaction, without a statement. */
+/** Asks a PostgreSQL connection about its transaction without running a statement. */
 public final class Connections {
   private static final String ACTIVE_TRANSACTION = "25001";
 
   private Connections() {}
 
   /**
-   * JDBC forbids a change of this setting during a transaction, which the driver begins with its
-   * first statement. A pool may answer by itself unless the value differs. With autocommit, the
-   * driver may send a change to the server.
+   * Returns whether the driver has begun a transaction. The test is to change the read-only flag,
+   * which JDBC forbids during one. Setting the same value could be answered by the pool, so that is
+   * done only with autocommit, where the driver may send a change to the server.
    */
   public static boolean hasBegun(Connection connection) throws SQLException {
     boolean isReadOnly = connection.isReadOnly();

@@ -13,24 +13,27 @@ import lockkeeper.Held;
  * Its methods run in the application's thread.
  */
 public interface HoldObserver {
-  /** A transaction that may write. It is the same object for as long as it is open. */
+  /** A transaction that may write. The same object represents it for as long as it is open. */
   interface Transaction {
-    /** Runs the check before the commit, which an error prevents, and the release at the end. */
+    /**
+     * Registers {@code check}, which can veto the commit by throwing, and {@code release}, which
+     * runs at the end.
+     */
     void keep(Runnable check, Runnable release);
 
     /**
-     * Tells the listener once whether the writes until now are certainly committed. A rollback to
-     * an earlier savepoint does so at once.
+     * Tells the listener once whether the writes so far were certainly committed. A rollback to an
+     * earlier savepoint reports false at once.
      */
     void onOutcome(Consumer<Boolean> listener);
 
-    /** Returns false if only the end can be seen, so that no commit is ever certain. */
+    /** Returns false if a commit cannot be told from a rollback. */
     default boolean tellsOutcome() {
       return true;
     }
   }
 
-  /** Returns a new observer, which does nothing unless that module is present. */
+  /** Returns a new observer, which does nothing unless the Spring module is present. */
   static HoldObserver load() {
     return ServiceLoader.load(HoldObserver.class, HoldObserver.class.getClassLoader())
         .findFirst()
@@ -42,7 +45,7 @@ public interface HoldObserver {
     return List.of();
   }
 
-  /** Throws if one of them may not see what an earlier holder of these names has committed. */
+  /** Throws if a current transaction may miss what an earlier holder of these names committed. */
   default void requireNoSnapshot(List<String> names) {}
 
   /** Returns a connection of the pool that this thread keeps outside a transaction, or null. */
@@ -50,20 +53,23 @@ public interface HoldObserver {
     return null;
   }
 
-  /** A wait of this thread has ended with an exception that does not cause a rollback by itself. */
+  /**
+   * Prevents the transaction's commit after an interrupted wait, which causes no rollback by
+   * itself.
+   */
   default void onInterrupted(InterruptedException interrupt) {}
 
   /**
-   * Returns a function that a long wait calls now and then. That returns true if the holder may be
-   * waiting for a row of this thread. It is null if no transaction of the thread can have one.
+   * Returns a check that a long wait polls: true means that the holder may be waiting for a row of
+   * this thread. Returns null if the thread's transactions cannot have locked rows.
    */
   default BooleanSupplier watchRows() {
     return null;
   }
 
-  /** This thread is about to get a lock. If this throws, the lock is released instead. */
+  /** Runs before this thread receives a lock. If it throws, the lock is released. */
   default void onAcquired(Held lock) {}
 
-  /** This thread is about to release a lock. This must not throw. */
+  /** Runs before this thread releases a lock. It must not throw. */
   default void onReleasing() {}
 }

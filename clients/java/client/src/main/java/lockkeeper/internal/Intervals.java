@@ -1,13 +1,15 @@
 package lockkeeper.internal;
 
-/** Spaces the reports of one trouble. The first is due at once, and then the interval doubles. */
+/**
+ * Rate-limits the reports of one problem. The first is due at once, and then the interval doubles.
+ */
 public final class Intervals {
   private static final long INTERVAL_MS_MAX = 3_600_000;
 
   private long intervalMs;
   private long dueMs = Long.MIN_VALUE;
 
-  /** Takes the time between the first report and the second. */
+  /** Creates intervals that start with {@code firstMs} between the first two reports. */
   public Intervals(long firstMs) {
     intervalMs = Math.min(firstMs, INTERVAL_MS_MAX);
   }

@@ -7,8 +7,8 @@ import java.util.logging.Logger;
 import java.util.stream.Stream;
 
 /**
- * Writes the reports of the library. A logger is code of the application, so neither the session's
- * monitor nor the threads that renew may call this.
+ * Writes the library's log messages. A logger is application code, so never call this class in the
+ * session's monitor or from a thread that renews.
  */
 public final class Reports {
   private static final String NAME = "lockkeeper";
@@ -16,7 +16,7 @@ public final class Reports {
 
   private Reports() {}
 
-  /** Logs a warning, which Java also prints if the program has configured no logging. */
+  /** Logs a warning, which Java prints even if the program has configured no logging. */
   public static void warn(String message) {
     warn(message, null);
   }
@@ -28,17 +28,17 @@ public final class Reports {
     else LOG.log(Level.WARNING, message, cause);
   }
 
-  /** Logs a message that only a program with a logger of its own gets to see. */
+  /** Logs a message that is shown only if the program has configured logging. */
   public static void inform(String message) {
     LOG.log(level(), message);
   }
 
-  /** Returns false if {@link #inform} would log nothing, so that a read can be saved. */
+  /** Returns false if {@link #inform} would log nothing, so that the caller can skip a read. */
   public static boolean isInforming() {
     return LOG.isLoggable(level());
   }
 
-  /** Returns a duration as people say it. */
+  /** Formats a duration for a message, such as "1.5 s". */
   public static String duration(long ms) {
     if (ms < 1_000) return ms + " ms";
     if (ms < 120_000) return String.format(Locale.ROOT, "%.1f", ms / 1e3).replace(".0", "") + " s";
@@ -50,8 +50,8 @@ public final class Reports {
   }
 
   /**
-   * The shutdown hook of {@code java.util.logging} removes all handlers, also the one that leads to
-   * Spring Boot's log. Other hooks still run then, and close their keepers.
+   * True once the shutdown hook of {@code java.util.logging} has removed all handlers, including
+   * Spring Boot's. Other hooks may still be closing their keepers then.
    */
   private static boolean isLoggingOver() {
     if (!isBackendBuiltIn() || Logger.getLogger("").getHandlers().length > 0) return false;
@@ -68,7 +68,9 @@ public final class Reports {
     return backend.equals(Logger.class.getModule());
   }
 
-  /** Without any configuration, Java prints the level INFO on the console. */
+  /**
+   * True if the program has configured logging. Unconfigured, Java would print INFO to the console.
+   */
   private static boolean isConfigured() {
     var own = Logger.getLogger(NAME);
     var handlers = Logger.getLogger("").getHandlers();

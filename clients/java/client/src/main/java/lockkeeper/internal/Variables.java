@@ -3,7 +3,7 @@ package lockkeeper.internal;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Reads the values of the variables {@code LOCKKEEPER_*} as people write them. */
+/** Parses the values of the {@code LOCKKEEPER_*} variables. */
 public final class Variables {
   private Variables() {}
 
@@ -12,7 +12,7 @@ public final class Variables {
     return Optional.ofNullable(text).map(Variables::unquoted).filter(value -> !value.isEmpty());
   }
 
-  /** Removes spaces and a pair of quotes. */
+  /** Removes surrounding spaces and a pair of quotes. */
   public static String unquoted(String text) {
     return text.strip().replaceFirst("^([\"'])(.*)\\1$", "$2");
   }

@@ -8,7 +8,10 @@ import javax.sql.DataSource;
 import lockkeeper.internal.Connections;
 import lockkeeper.internal.HoldObserver;
 
-/** A connection that returns to its pool only if it is provably as it was. */
+/**
+ * A connection that is returned to its pool only if its state was restored, and is otherwise
+ * discarded.
+ */
 final class BorrowedConnection {
   private static final System.Logger LOG = System.getLogger("lockkeeper");
   private static final String HIKARI = "com.zaxxer.hikari.HikariDataSource";
@@ -30,13 +33,16 @@ final class BorrowedConnection {
   private final DataSource source;
   private final boolean hadAutoCommit;
 
-  /** The thread keeps this connection, and closes it itself. */
+  /** True if the connection belongs to the calling thread, and must not be closed here. */
   private final boolean isLent;
 
   private boolean hasWorkStarted;
   private boolean isReadOnly;
 
-  /** An unknown pool is refused without a statement, after which it would roll back its set-up. */
+  /**
+   * Borrows from the pool. An open transaction is refused before any statement, unless it is
+   * Hikari's setup.
+   */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
     this.source = source;
     isLent = false;
@@ -50,7 +56,7 @@ final class BorrowedConnection {
             isSetUpOfHikari(source),
             "the connection is in a transaction; give the guard the pool itself, or join that"
                 + " transaction with fence(lock, connection)");
-        // This pool shares no transaction, but leaves its own choice of the schema uncommitted.
+        // Hikari shares no transaction, but leaves its schema setup uncommitted.
         connection.commit();
       }
       requirePostgres(connection);
@@ -75,8 +81,8 @@ final class BorrowedConnection {
   }
 
   /**
-   * Takes the connection that the thread keeps between its transactions, as under open-in-view,
-   * because other such threads may have all the rest. No code of the application may run on it.
+   * Prefers the connection that the thread keeps between transactions, as under open-in-view,
+   * because such threads may have drained the pool. No application code may run on it.
    */
   static BorrowedConnection ofThreadOrPool(DataSource source, long ownWaitMs) throws SQLException {
     var own = OBSERVER.idleConnection(source);
@@ -85,7 +91,10 @@ final class BorrowedConnection {
         : new BorrowedConnection(source, ownWaitMs);
   }
 
-  /** Without autocommit, a query has begun a transaction. Returns false if that has written. */
+  /**
+   * Commits the transaction that earlier reads began. Returns false if the connection is unusable,
+   * as after a write.
+   */
   private static boolean endReads(Connection connection) throws SQLException {
     requirePostgres(connection);
     if (connection.isReadOnly()) return false;
@@ -104,7 +113,7 @@ final class BorrowedConnection {
         "this guard needs PostgreSQL");
   }
 
-  /** With its option autosave, the driver would put a savepoint between BEGIN and a SET. */
+  /** Sends BEGIN itself, because with autosave the driver would put a savepoint before a SET. */
   void beginReadCommitted() throws SQLException {
     connection.setAutoCommit(true);
     execute("begin isolation level read committed");
@@ -121,7 +130,7 @@ final class BorrowedConnection {
     hasWorkStarted = true;
   }
 
-  /** Runs the steps, and closes this. */
+  /** Runs the steps, and then gives the connection back. */
   <T> T use(Steps<T> steps) throws SQLException {
     try {
       return steps.run(this);
@@ -133,17 +142,21 @@ final class BorrowedConnection {
     }
   }
 
-  /** A standby refuses serializable with 0A000. In the work, that can be any missing feature. */
+  /**
+   * A standby refuses serializable with 0A000. Once the work has started, that code is ambiguous.
+   */
   private boolean meansReadOnly(Exception error) {
     return Failure.isCausedBy(error, hasWorkStarted ? "25006" : "25006|0A000");
   }
 
-  /** After a failover, a new connection may lead to the new primary. */
+  /**
+   * Discards a connection to a read-only server, so that its replacement may reach the new primary.
+   */
   private void leaveServer() throws SQLException {
     if (!mayBeCallers(source) && PoolEviction.replaces(source, connection)) PoolEviction.discard(connection);
   }
 
-  /** Never throws, because the outcome of the work is decided by now. */
+  /** Never throws, because the outcome of the work is already decided. */
   private void close() {
     try (var _ = isLent ? null : connection) {
       try {
@@ -159,7 +172,10 @@ final class BorrowedConnection {
     }
   }
 
-  /** A wrapper may hand out the caller's own transaction, which the guard must never commit. */
+  /**
+   * True if the open transaction is only Hikari's setup, and not the caller's, which must never be
+   * committed.
+   */
   private boolean isSetUpOfHikari(DataSource source) throws SQLException {
     if (source.getClass().getName().equals(HIKARI)) return true;
     if (!wraps(source, HIKARI)) return false;

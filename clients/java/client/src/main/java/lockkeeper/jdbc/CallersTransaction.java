@@ -7,11 +7,11 @@ import lockkeeper.Internals;
 import lockkeeper.LockkeeperException;
 
 /**
- * Fences a transaction that the application has begun and will end.
+ * Fences a transaction that the application begins and ends.
  *
- * <p>The transaction locks its fence rows at once, and keeps them to its end. So no earlier holder
- * commits while it is open, whatever is flushed before its commit, and no second connection is
- * needed. A rollback takes the token back, and then only its own handle stops an earlier holder.
+ * <p>The transaction locks its fence rows at once, and keeps them until it ends. So no earlier
+ * holder can commit meanwhile, and no second connection is needed. A rollback undoes the raised
+ * token, and an earlier holder is then stopped only by the check of its own lock.
  */
 record CallersTransaction(Connection connection, Held held, Limits limits) {
   private interface Step {
@@ -35,7 +35,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
   }
 
   /**
-   * A handle may end before the commit while its claim stays, as for a transaction that keeps it.
+   * Checks the claim, not the handle, which may be released while a transaction keeps the claim.
    */
   private void assertTokenHeld() {
     if (!Internals.isClaimed(held)) held.assertHeld();
@@ -47,7 +47,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
       try {
         assertHeld.run();
         runWithLimits(step);
-        // During the wait for the rows, a later holder may have come and rolled back.
+        // Check again, because a later holder may have come and rolled back during the wait.
         assertHeld.run();
       } catch (SQLException | LockkeeperException error) {
         forbidCommit(error);
@@ -76,12 +76,12 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
   }
 
   private void lockRows(Fences fences) throws SQLException {
-    // Two transactions that first shared the rows and then raised them would deadlock.
+    // Read without a lock first: two transactions that upgraded share locks would deadlock.
     if (fences.seemToHaveToken()) {
       fences.check();
       return;
     }
-    // An earlier holder could commit after the snapshot of this transaction, and stay unseen.
+    // Under a snapshot, this transaction could miss an earlier holder's commit.
     Failure.require(
         readsCommitted(),
         "above the isolation level read committed, call raise(lock) before the transaction begins");
@@ -95,7 +95,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
     }
   }
 
-  /** A caller that swallows the refusal must not be able to commit. */
+  /** Makes the commit fail, even if the caller swallows the refusal. */
   private void forbidCommit(Exception refusal) {
     try (var statement = connection.createStatement()) {
       statement.execute(

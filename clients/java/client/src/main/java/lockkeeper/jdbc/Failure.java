@@ -8,7 +8,6 @@ import lockkeeper.ErrorCode;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 
-/** Makes and reads the errors of the guard. */
 final class Failure {
   private Failure() {}
 
@@ -41,7 +40,7 @@ final class Failure {
         && sql.getSQLState().matches(pattern);
   }
 
-  /** Libraries and lambdas wrap an {@link SQLException} in an unchecked one. */
+  /** Searches the causes too, because libraries and lambdas wrap an {@link SQLException}. */
   static boolean isCausedBy(Throwable error, String pattern) {
     Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
     for (var cause = error; cause != null && seen.add(cause); cause = cause.getCause()) {

@@ -25,8 +25,8 @@ final class Fences {
   private static final String READ_AND_LOCK = READ + " for share";
 
   /**
-   * A fence such as pool#1 could belong to a lock or to a permit, so it has three rows. Otherwise
-   * they are all one.
+   * The rows of one fence. A name such as pool#1 may be a lock or a permit, so it has a shared row
+   * and one for each kind. For other names, all three are the same row.
    */
   private record Fence(String shared, String own, String other) {
     static Fence of(String name, String ownKind, String otherKind) {
@@ -69,12 +69,15 @@ final class Fences {
     throw new LockkeeperException(ErrorCode.DATABASE, Outcome.NOT_DONE, message, null);
   }
 
-  /** Throws if the rows have a later token. */
+  /**
+   * Share-locks the rows, and returns whether they have this token. Throws if they have a later
+   * one.
+   */
   boolean haveToken() throws SQLException {
     return haveToken(read(READ_AND_LOCK));
   }
 
-  /** Is like {@link #haveToken()}, but locks nothing. */
+  /** Works like {@link #haveToken()}, but locks nothing. */
   boolean seemToHaveToken() throws SQLException {
     return haveToken(read(READ));
   }
@@ -96,7 +99,9 @@ final class Fences {
     return haveToken;
   }
 
-  /** The procedure writes only the shared row, so such a token counts for both kinds. */
+  /**
+   * Copies a token that the SQL procedure wrote only to the shared row into the rows of both kinds.
+   */
   private void adoptOldTokens() throws SQLException {
     raiseRows(fences.stream().flatMap(Fence::rows), 0);
     var tokens = read(READ_AND_LOCK);

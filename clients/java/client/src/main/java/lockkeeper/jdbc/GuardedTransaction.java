@@ -22,8 +22,8 @@ public final class GuardedTransaction {
   }
 
   /**
-   * Prepares a statement with these values for its first parameters. The guard closes it at the
-   * latest.
+   * Prepares a statement, and binds the values to its first parameters. The guard closes it when
+   * the work ends.
    */
   public PreparedStatement prepare(String sql, Object... values) throws SQLException {
     if (refusal == null && SqlText.endsTransaction(sql))
@@ -35,7 +35,7 @@ public final class GuardedTransaction {
     return statement;
   }
 
-  /** Runs a statement that returns no rows, and returns how many it has changed. */
+  /** Runs a statement that returns no rows, and returns the number of rows changed. */
   public int update(String sql, Object... values) throws SQLException {
     try (var statement = prepare(sql, values)) {
       statements.remove(statements.size() - 1);

@@ -1,8 +1,8 @@
 package lockkeeper.jdbc;
 
-/** The statements that limit a transaction of a guard. They last until it ends. */
+/** Builds the statements that set the timeouts of a guarded transaction until it ends. */
 record Limits(long idleMs) {
-  /** This outlasts the transaction of a frozen holder, for which a wait is right. */
+  /** The limit for lock waits, long enough to outlast a frozen holder's transaction. */
   long waitMs() {
     return Math.min(2 * idleMs, Integer.MAX_VALUE);
   }
@@ -11,14 +11,20 @@ record Limits(long idleMs) {
     return "set local idle_in_transaction_session_timeout = " + idleMs;
   }
 
-  /** A holder that is frozen during a large result is not idle. This needs PostgreSQL 12. */
+  /**
+   * Builds a TCP timeout for a holder that freezes during a large result, which is not idle time.
+   * Needs PostgreSQL 12.
+   */
   String ofUnreadResults() {
     return "select set_config('tcp_user_timeout', '"
         + idleMs
         + "', true) where current_setting('tcp_user_timeout', true) is not null";
   }
 
-  /** It returns a row unless the application has its own limit, which then stays. */
+  /**
+   * Builds a query that sets the lock timeout and returns a row, unless the application has set its
+   * own.
+   */
   String ofLockWaits() {
     return "select set_config('lock_timeout', '"
         + waitMs()

@@ -7,11 +7,11 @@ import java.util.Map;
 import java.util.Optional;
 import javax.sql.DataSource;
 
-/** Takes a connection away from its pool. JDBC has no call for that, and pools differ. */
+/** Evicts a connection from its pool. JDBC has no call for that, and pools differ. */
 final class PoolEviction {
   /**
-   * These pools replace a connection that was closed underneath them, as their tests show. Each has
-   * the package of its statements, and the class of its data source.
+   * The pools that replace a connection closed underneath them. Maps the package of each pool's
+   * statements to the class of its data source.
    */
   private static final Map<String, String> RECOVERING =
       Map.of(
@@ -29,7 +29,7 @@ final class PoolEviction {
 
   /** Returns false if the pool might lend this connection again after {@link #discard}. */
   static boolean replaces(DataSource source, Connection connection) throws SQLException {
-    // Spring's proxies hide the pool's connection, but not its statements. Tracers hide both.
+    // Identify the pool by a statement, which Spring's proxies do not hide, or else by the source.
     try (var statement = connection.createStatement()) {
       Object maker =
           Proxy.isProxyClass(statement.getClass())
@@ -45,8 +45,8 @@ final class PoolEviction {
 
   /** Ends the session on the server. The caller must still close the connection. */
   static void discard(Connection connection) throws SQLException {
-    // After an abort of their own handle, c3p0 and Agroal never get the connection's place back.
-    // The driver does not unwrap a connection that is closed already.
+    // Abort the driver's connection, because c3p0 and Agroal lose a slot if their handle is
+    // aborted. The driver does not unwrap a connection that is already closed.
     var physical = (Connection) unwrap(connection, OF_DRIVER).orElse(connection);
     if (!physical.isClosed()) physical.abort(Runnable::run);
     unwrap(connection, OF_TOMCAT).ifPresent(PoolEviction::markDiscarded);
@@ -65,7 +65,9 @@ final class PoolEviction {
     }
   }
 
-  /** The releases of Tomcat's pool that unwrap to this class ignore errors, and test nothing. */
+  /**
+   * Tells Tomcat's pool directly, because some of its releases never notice a closed connection.
+   */
   private static void markDiscarded(Object pooled) {
     try {
       pooled.getClass().getMethod("setDiscarded", boolean.class).invoke(pooled, true);
@@ -83,7 +85,10 @@ final class PoolEviction {
     }
   }
 
-  /** In an application server, the loader of a pool may not see the application's classes. */
+  /**
+   * Falls back to the context loader, because a pool's loader may not see the application's
+   * classes.
+   */
   private static Class<?> classOf(String name, Object neighbour) throws ClassNotFoundException {
     try {
       return Class.forName(name, false, neighbour.getClass().getClassLoader());

@@ -8,8 +8,8 @@ import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 
 /**
- * Limits the wait of a thread that may have the last connection of the pool itself. Some pools wait
- * for ever, and JDBC has no limit for one call, so this interrupts the thread.
+ * Limits the wait for a connection by a thread that may itself hold the pool's last one. Some pools
+ * wait forever, and JDBC has no per-call timeout, so this class interrupts the thread.
  */
 final class PoolWait {
   private final Thread thread = Thread.currentThread();
@@ -37,7 +37,7 @@ final class PoolWait {
     }
   }
 
-  @SuppressWarnings("Interruption") // The same object takes the interrupt back.
+  @SuppressWarnings("Interruption") // end() clears the interrupt again.
   private synchronized void interrupt() {
     if (isOver) return;
     hasInterrupted = true;

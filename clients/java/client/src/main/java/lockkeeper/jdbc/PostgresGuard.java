@@ -18,15 +18,17 @@ import lockkeeper.Outcome;
  * share a guard.
  */
 public final class PostgresGuard {
-  /** This limits the steps of the guard itself. */
+  /** Limits the retries after conflicts in the guard's own statements. */
   private static final int ATTEMPTS_MAX = 10;
 
-  /** PostgreSQL evaluates such a cursor at the commit, which therefore fails while it is open. */
+  /**
+   * Makes a commit fail while this cursor is open, because PostgreSQL evaluates it at the commit.
+   */
   private static final String FORBID_COMMITS =
       "declare lockkeeper_guard cursor with hold for select"
           + " current_setting('lockkeeper.only_the_guard_may_commit')";
 
-  /** This fails on a read-only server. The work could hide the same error of its statements. */
+  /** Detects a read-only server early, because the work could swallow that error. */
   private static final String REQUIRE_WRITABLE =
       "select from lockkeeper_fences where false for share";
 
@@ -36,7 +38,7 @@ public final class PostgresGuard {
   /** The statements of a transaction. They run at most once, unless the guard has retries. */
   @FunctionalInterface
   public interface Work<T> {
-    /** Returns to commit, and throws to roll back. */
+    /** Runs the statements. Return to commit, or throw to roll back. */
     T run(GuardedTransaction transaction) throws Exception;
   }
 
@@ -82,8 +84,8 @@ public final class PostgresGuard {
   }
 
   /**
-   * Returns a guard whose {@link #install} accepts a table of fences although another schema has
-   * one. It is only for tenants that never share a lock.
+   * Returns a guard whose {@link #install} accepts that another schema also has a fence table. Use
+   * it only for tenants that never share a lock.
    */
   public PostgresGuard withTablePerSchema() {
     return new PostgresGuard(this, retries, true);
@@ -95,8 +97,9 @@ public final class PostgresGuard {
   }
 
   /**
-   * Creates the table lockkeeper_fences if it is missing. Only then does it need the permission to
-   * create tables. It refuses if another schema has the table, because two tables fence nothing.
+   * Creates the table lockkeeper_fences if it is missing, which requires the permission to create
+   * tables. Refuses if another schema has the table, because separate tables would not fence each
+   * other.
    */
   public void install() {
     try {
@@ -119,9 +122,9 @@ public final class PostgresGuard {
   /**
    * Makes the commit of your own transaction on this connection depend on the lock. Call it before
    * the first read that must be protected. If it throws, the transaction cannot commit. Otherwise
-   * the next holder waits until the transaction has ended, or has been idle for the idle timeout.
-   * This call itself waits for at most twice that long. The token counts only once it is committed,
-   * so call {@link #raise} first if the transaction has effects outside the database.
+   * the next holder waits until the transaction ends or reaches the idle timeout. This call waits
+   * for at most twice the idle timeout. The token counts only once committed, so call
+   * {@link #raise} first if the transaction has effects outside the database.
    */
   public void fence(Held held, Connection connection) {
     requireExclusive(held, connection);
@@ -138,15 +141,15 @@ public final class PostgresGuard {
   }
 
   /**
-   * Commits the token in a short transaction of its own, so that no earlier holder commits any
-   * more. Call it before you begin fenced transactions that have effects outside the database, that
-   * run at the same time, or that have an isolation level above read committed. It waits for at
-   * most twice the idle timeout. Under Spring's open-in-view, it uses the request's connection.
+   * Commits the token in a short transaction of its own, so that no earlier holder can commit
+   * afterwards. Call it before fenced transactions that have effects outside the database, run
+   * concurrently, or use an isolation level above read committed. It waits for at most twice the
+   * idle timeout. Under Spring's open-in-view, it uses the request's connection.
    */
   public void raise(Held held) {
     requireExclusive(held, source);
     held.assertHeld();
-    // PostgreSQL sees no deadlock if this thread waits for a row that its own transaction has.
+    // Limit lock waits: PostgreSQL sees no deadlock if this thread's own transaction has the row.
     var setLimits = limits.ofIdleTime() + "; " + limits.ofLockWaits();
     try {
       BorrowedConnection.ofThreadOrPool(source, limits.waitMs())
@@ -171,9 +174,9 @@ public final class PostgresGuard {
   }
 
   /**
-   * Runs the work in a transaction of its own. The outcome of an error says whether that was
-   * committed. It refuses to run inside a transaction of Spring that may write to the same data
-   * source, because it would not fence that one.
+   * Runs the work in a transaction of its own. An error's outcome says whether the transaction
+   * committed. Refuses to run inside a Spring transaction that may write to the same data source,
+   * which it would not fence.
    */
   public <T> T transaction(Held held, Work<T> work) {
     requireExclusive(held, work);
@@ -200,7 +203,10 @@ public final class PostgresGuard {
     }
   }
 
-  /** Above read committed, the token of a later holder shows only as a conflict. */
+  /**
+   * Checks whether a conflict was caused by a later holder's token, as happens above read
+   * committed.
+   */
   private LockkeeperException staleTokenOr(LockkeeperException conflict, Held held) {
     try {
       borrow().use(borrowed -> commitToken(borrowed, held, limits.ofIdleTime()));
@@ -224,7 +230,7 @@ public final class PostgresGuard {
       BorrowedConnection borrowed, Held held, Work<T> work, String setLimits) throws SQLException {
     var fences = commitToken(borrowed, held, setLimits + "; " + REQUIRE_WRITABLE);
     borrowed.execute(setLimits + "; " + FORBID_COMMITS);
-    // The driver's option cleanupSavepoints would release one that is part of a longer text.
+    // Send this separately, or the driver's cleanupSavepoints option would release the savepoint.
     borrowed.execute("savepoint lockkeeper_guard");
     borrowed.onWorkStarted();
     T result = run(work, borrowed);
@@ -234,13 +240,13 @@ public final class PostgresGuard {
     return result;
   }
 
-  /** Once the token is committed, no earlier holder can change what the work reads. */
+  /** Commits the token, after which no earlier holder can change what the work reads. */
   private static Fences commitToken(BorrowedConnection borrowed, Held held, String setUp)
       throws SQLException {
     var fences = new Fences(borrowed.connection, held);
     borrowed.beginReadCommitted();
     borrowed.execute(setUp);
-    // Two transactions that first shared the rows and then raised them would deadlock.
+    // Read without a lock first: two transactions that upgraded share locks would deadlock.
     if (!fences.seemToHaveToken()) fences.raise();
     borrowed.connection.commit();
     return fences;
@@ -274,7 +280,7 @@ public final class PostgresGuard {
   }
 
   /**
-   * A statement leads to its connection, so the work can roll back and then commit what it likes.
+   * True if the work has ended the transaction, which it can do through a statement's connection.
    */
   private static boolean wasEndedByWork(BorrowedConnection borrowed) {
     try {
@@ -285,9 +291,7 @@ public final class PostgresGuard {
     }
   }
 
-  /**
-   * With autosave, the driver may have released the savepoint, and keeps the transaction usable.
-   */
+  /** The cursor proves that the transaction survived, even if autosave released the savepoint. */
   private static boolean hasCursor(BorrowedConnection borrowed) {
     try {
       borrowed.execute("close lockkeeper_guard");

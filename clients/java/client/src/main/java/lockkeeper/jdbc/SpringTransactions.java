@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.Optional;
 import javax.sql.DataSource;
 
-/** Notices the transactions of Spring, on which this jar does not depend. */
+/** Detects Spring transactions by reflection, because this jar does not depend on Spring. */
 final class SpringTransactions {
   private static final String PACKAGE = "org.springframework.transaction.";
   private static final Optional<Class<?>> MANAGER = find();
@@ -34,7 +34,9 @@ final class SpringTransactions {
     }
   }
 
-  /** Spring and the guard may have been given different wrappers of one pool. */
+  /**
+   * Also compares the underlying pools, because Spring and the guard may have different wrappers.
+   */
   private static boolean isBound(DataSource source) throws ReflectiveOperationException {
     var manager = MANAGER.get();
     if ((Boolean) manager.getMethod("hasResource", Object.class).invoke(null, source)) return true;
@@ -60,7 +62,9 @@ final class SpringTransactions {
     return (Boolean) MANAGER.get().getMethod(method).invoke(null);
   }
 
-  /** During these callbacks, all of Spring's state still describes the committed transaction. */
+  /**
+   * Inspects the stack, because during afterCommit Spring still reports the transaction as active.
+   */
   private static boolean isInAfterCommit() {
     return StackWalker.getInstance()
         .walk(frames -> frames.filter(each -> each.getClassName().startsWith(PACKAGE)).findFirst())

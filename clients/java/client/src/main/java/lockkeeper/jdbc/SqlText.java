@@ -2,12 +2,9 @@ package lockkeeper.jdbc;
 
 import java.util.regex.Pattern;
 
-/** Finds the statements that would take a transaction away from its guard. */
+/** Detects statements that would end a guarded transaction or close the guard's cursor. */
 final class SqlText {
-  /**
-   * These are the beginnings of comments and literals, and whole words and names, which may contain
-   * such beginnings.
-   */
+  /** Matches the start of a comment or literal, or a whole word or quoted name. */
   private static final Pattern TOKEN =
       Pattern.compile(
           "--[^\\n"

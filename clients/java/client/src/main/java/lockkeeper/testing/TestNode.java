@@ -50,7 +50,9 @@ public final class TestNode implements AutoCloseable {
     return new TestNode().ready();
   }
 
-  /** Starts a node whose tokens exceed those of earlier tests, whose fences a database may keep. */
+  /**
+   * Starts a node whose tokens exceed those of earlier tests, for a database that keeps its fences.
+   */
   public static TestNode startWithTokensFromClock() throws IOException, InterruptedException {
     return new TestNode("--tokens-from-clock").ready();
   }
@@ -92,7 +94,7 @@ public final class TestNode implements AutoCloseable {
       try {
         Runtime.getRuntime().removeShutdownHook(exitHook);
       } catch (IllegalStateException exiting) {
-        // Another hook has called this.
+        // The JVM is already shutting down.
       }
     }
   }
@@ -127,7 +129,9 @@ public final class TestNode implements AutoCloseable {
     log.toFile().delete();
   }
 
-  /** Leaves out the settings for other clusters. */
+  /**
+   * Builds a command without the LOCKKEEPER_* variables, which may be meant for another cluster.
+   */
   private static ProcessBuilder command(List<String> arguments) {
     var builder = new ProcessBuilder("lockkeeper").redirectErrorStream(true);
     builder.command().addAll(arguments);

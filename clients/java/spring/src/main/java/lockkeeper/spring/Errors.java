@@ -5,7 +5,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 
-/** Makes the errors of this module, all of which prevent a step. */
+/** Creates this module's errors, all with the outcome NOT_DONE. */
 final class Errors {
   private Errors() {}
 

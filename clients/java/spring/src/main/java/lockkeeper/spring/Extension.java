@@ -8,9 +8,9 @@ import lockkeeper.Internals;
 import lockkeeper.Keeper;
 
 /**
- * Tells the cluster that a run may take longer than it has said at first. The lock delay of a claim
- * cannot change, so the run takes a second name with the longer one. That name is shared, and only
- * the delay of a lost host keeps anybody out of it.
+ * Records in the cluster that a run was extended. A claim's lock delay cannot change, so the run
+ * takes a second name with a longer delay. That name is shared, so only a lost host's delay keeps
+ * anybody out.
  */
 final class Extension {
   private final Keeper keeper;
@@ -24,14 +24,14 @@ final class Extension {
     delay = firstDelay;
   }
 
-  /** Returns whether it is certain that no extension of a lost host is in force. */
+  /** Returns true if no lost host's extension can still be in force. */
   boolean admits() throws InterruptedException {
     var probe = keeper.tryAcquire(claim);
     probe.ifPresent(Held::release);
     return probe.isPresent();
   }
 
-  /** Returns whether a loss now keeps other runs out for at least this long. */
+  /** Extends the lock delay to at least {@code wanted}. Returns false if that is not granted. */
   boolean record(Duration wanted) throws InterruptedException {
     if (wanted.compareTo(delay) <= 0) return true;
     var longer = keeper.tryAcquire(claim.withLockDelay(wanted));

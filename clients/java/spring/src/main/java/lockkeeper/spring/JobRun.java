@@ -19,14 +19,14 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.support.LockException;
 
 /**
- * Keeps the lock of one run of a job until that is finished, or {@code lockAtMostFor} has passed.
- * Times count from the grant.
+ * Holds the lock of one run of a job until the run ends or {@code lockAtMostFor} passes. Times
+ * count from the grant.
  */
 final class JobRun {
   private static final System.Logger LOG = System.getLogger("lockkeeper");
   private static final Duration DELAY_MAX = Duration.ofDays(31);
 
-  /** All runs share this timer, so its tasks never wait for the cluster. */
+  /** All runs share this timer, so its tasks must never wait for the cluster. */
   private static final ScheduledThreadPoolExecutor TIMER = newTimer();
 
   final Held held;
@@ -36,20 +36,20 @@ final class JobRun {
   private final Duration minHold;
   private Duration atMost;
 
-  /** Only an extension sets this. The cluster knows the first minimum from the claim. */
+  /** The minimum hold that an extension has added. The original one is part of the claim. */
   private Duration atLeast = Duration.ZERO;
 
   private boolean hasEnded;
   private Future<?> expiry;
   private Runnable onEnd;
 
-  /** The job has ended, and the transaction of this thread keeps its lock. */
+  /** The thread whose transaction keeps the lock after the job has ended, or null. */
   private volatile Thread keptBy;
 
-  /** Each is the job itself, or a transaction in which it has ended. */
+  /** Counts the running job and the transactions that keep its lock. */
   private final AtomicInteger users = new AtomicInteger(1);
 
-  /** It runs when the lock is released or lost, and is null afterwards. */
+  /** Runs once, when the lock is released or lost, and is then set to null. */
   private final AtomicReference<Runnable> onFreed;
 
   JobRun(
@@ -73,7 +73,7 @@ final class JobRun {
     }
     held.onLost(
         error -> {
-          // The close of the keeper calls this too, but keeps the lock.
+          // Closing the keeper also calls this listener, but keeps the lock.
           if (!Internals.isClaimed(held) && end()) cleanUpAfterLoss(error.getMessage());
         });
   }
@@ -92,7 +92,6 @@ final class JobRun {
     return false;
   }
 
-  /** Returns false if the run has ended during the wait for the cluster. */
   private synchronized boolean moveLimits(LockConfiguration job) {
     if (!isInForce()) return false;
     atMost = age().plus(job.getLockAtMostFor());
@@ -101,7 +100,7 @@ final class JobRun {
     return true;
   }
 
-  /** Spring may put a writing transaction around a job's lock, which then stays to its end. */
+  /** Releases the lock, or leaves that to the end of the writing transactions around the job. */
   void unlock() {
     var transactions = TransactionObserver.current();
     if (users.addAndGet(transactions.size()) > 1) keptBy = Thread.currentThread();
@@ -113,7 +112,10 @@ final class JobRun {
     return Thread.currentThread().equals(keptBy) && held.isHeld();
   }
 
-  /** Runs the job again under the lock that a transaction keeps, unless its minimum hold lasts. */
+  /**
+   * Starts another run under the lock that a transaction keeps. Returns false during the minimum
+   * hold.
+   */
   boolean resume(LockConfiguration job) {
     if (!timeUntil(minHold).isZero() || !timeUntil(atLeast).isZero() || !extend(job)) return false;
     users.incrementAndGet();
@@ -121,12 +123,14 @@ final class JobRun {
     return true;
   }
 
-  /** A thread would wait in vain for the end of its own transaction. The lock stays. */
+  /**
+   * Stops the shutdown from waiting for the calling thread's own transaction. The lock stays held.
+   */
   void excuseFromShutdown() {
     if (Thread.currentThread().equals(keptBy)) reportFreed();
   }
 
-  /** A failure is only logged, because an error would take the place of the job's own result. */
+  /** Only logs a failed release, because an exception would replace the job's own result. */
   private void leave() {
     if (users.decrementAndGet() > 0) return;
     end();
@@ -170,7 +174,6 @@ final class JobRun {
     return !hasEnded && Internals.isClaimed(held) && !timeUntil(atMost).isZero();
   }
 
-  /** Returns false if the run had ended before. */
   private synchronized boolean end() {
     if (hasEnded) return false;
     hasEnded = true;
@@ -179,7 +182,6 @@ final class JobRun {
     return true;
   }
 
-  /** The timer has a thread only while a lock is held. */
   private static ScheduledThreadPoolExecutor newTimer() {
     var timer =
         new ScheduledThreadPoolExecutor(

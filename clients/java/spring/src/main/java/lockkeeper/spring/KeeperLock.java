@@ -16,8 +16,8 @@ import lockkeeper.spring.internal.TransactionObserver;
 
 /**
  * A lock of a {@link KeeperLockRegistry}. As Spring requires, it is reentrant and belongs to a
- * thread. An outage throws a {@link lockkeeper.LockkeeperException}, and so does entering a lock
- * again that was lost: that is how Spring's leader learns of its loss.
+ * thread. An outage throws a {@link lockkeeper.LockkeeperException}. So does reentering a lost
+ * lock, which is how Spring's leader election learns of a loss.
  */
 public final class KeeperLock implements Lock {
   private static final long FOREVER_NS = Long.MAX_VALUE;
@@ -36,8 +36,8 @@ public final class KeeperLock implements Lock {
   }
 
   /**
-   * Returns the handle, with its token, to the thread that has locked. That may pass it on, and
-   * releases it with {@link #unlock}.
+   * Returns the handle, with its token, to the locking thread. The thread may pass the handle on,
+   * but must release it with {@link #unlock}.
    */
   public Held held() {
     return locals.owned(name).held;
@@ -86,7 +86,7 @@ public final class KeeperLock implements Lock {
   }
 
   /**
-   * Threads wait in the cluster, which sees their deadlocks. The local lock is then free, unless
+   * Waits in the cluster first, where deadlocks are detected. The local lock is then free, unless
    * its owner has lost the name.
    */
   private boolean enter(LocalLocks.Local local, long waitNs) throws InterruptedException {
@@ -105,8 +105,8 @@ public final class KeeperLock implements Lock {
   }
 
   /**
-   * Unlocks, also in an interrupted thread. The outermost call then throws {@code LOCK_LOST} if the
-   * lock was lost meanwhile. A Spring transaction that may write keeps the name until it has ended.
+   * Unlocks, even in an interrupted thread. The outermost call throws {@code LOCK_LOST} if the lock
+   * was lost. A Spring transaction that may write keeps the name until the transaction ends.
    */
   @Override
   public void unlock() {

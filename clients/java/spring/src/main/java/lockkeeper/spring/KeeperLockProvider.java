@@ -21,9 +21,9 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 
 /**
- * Gives ShedLock its locks. A job does not stop when its host is cut off, so the lock of a lost
- * host is granted to nobody for {@code lockAtMostFor}. Other hosts skip a job for 5 s after a run
- * has begun, so one that fires late does not repeat the run.
+ * Provides locks to ShedLock. A job does not stop when its host is cut off, so a lost host's lock
+ * is granted to nobody for {@code lockAtMostFor}. Other hosts skip a job for 5 s after a run
+ * begins, so that a host that fires late does not repeat the run.
  */
 public final class KeeperLockProvider implements ExtensibleLockProvider, AutoCloseable {
   private final Keeper keeper;
@@ -34,7 +34,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
   private final Duration minAtLeast;
   private final Duration shutdownTimeout;
 
-  /** Creates a provider whose locks have the names of their jobs. */
+  /** Creates a provider that names each lock after its job. */
   public KeeperLockProvider(Keeper keeper) {
     this(keeper, "");
   }
@@ -54,8 +54,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
   }
 
   /**
-   * Returns a provider that raises a shorter {@code lockAtLeastFor} to this, but not above the
-   * job's {@code lockAtMostFor}.
+   * Returns a provider that raises each job's {@code lockAtLeastFor} to this time, but not above
+   * its {@code lockAtMostFor}.
    */
   public KeeperLockProvider withMinLockAtLeastFor(Duration time) {
     return new KeeperLockProvider(keeper, prefix, time, shutdownTimeout);
@@ -82,8 +82,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
   }
 
   /**
-   * Returns an empty result if the lock is taken. If that cannot be checked, it throws a {@link
-   * LockException}.
+   * Returns an empty result if the lock is taken. Throws a {@link LockException} if the lock cannot
+   * be checked.
    */
   @Override
   public Optional<SimpleLock> lock(LockConfiguration job) {
@@ -122,8 +122,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
   }
 
   /**
-   * Returns the lock of a job, with its token, for a guard. The name has no prefix. Only the thread
-   * that runs the job may ask, so a run that is late never gets the token of the next one. It may
+   * Returns a job's lock, with its token, for a guard. Pass the name without the prefix. Only the
+   * job's thread may call this, so that a late run never gets the next run's token. That thread may
    * pass the handle on.
    */
   public Held held(String name) {
@@ -160,9 +160,7 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
     return new JobLock(run, job);
   }
 
-  /**
-   * ShedLock allows one call on each of these, so an extension returns a new one for the same run.
-   */
+  /** ShedLock allows only one call per lock object, so extending a run returns a new one. */
   private static final class JobLock extends AbstractSimpleLock {
     private final JobRun run;
 

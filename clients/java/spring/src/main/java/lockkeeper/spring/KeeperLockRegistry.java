@@ -6,15 +6,15 @@ import lockkeeper.Keeper;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Gives Spring Integration its locks. They need no renewal, and the registry keeps nothing for a
- * key that is not in use.
+ * Provides locks to Spring Integration. They need no renewal, and the registry keeps nothing for
+ * unused keys.
  */
 public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
   private final Keeper keeper;
   private final String prefix;
   private final LocalLocks locals = new LocalLocks();
 
-  /** Creates a registry whose locks have their keys as names. */
+  /** Creates a registry that names each lock after its key. */
   public KeeperLockRegistry(Keeper keeper) {
     this(keeper, "");
   }
@@ -26,8 +26,8 @@ public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
   }
 
   /**
-   * Returns the lock of a string, a number, a UUID or an enum constant. The text of another object
-   * may differ between processes.
+   * Returns the lock for a string, a number, a UUID or an enum constant. Other keys are refused,
+   * because their text may differ between processes.
    */
   @Override
   public KeeperLock obtain(Object key) {

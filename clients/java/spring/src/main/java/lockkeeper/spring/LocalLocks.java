@@ -6,14 +6,14 @@ import java.util.concurrent.locks.ReentrantLock;
 import lockkeeper.Held;
 
 /**
- * Has a lock for each name that a thread holds or waits for. So the threads of a process exclude
- * each other even after a loss.
+ * Keeps a local lock for each name in use, so that a process's threads exclude each other even
+ * after a loss.
  */
 final class LocalLocks {
   static final class Local {
     final ReentrantLock lock = new ReentrantLock();
 
-    /** Only the owner of the lock uses this. */
+    /** Only the thread that holds the local lock uses this field. */
     Held held;
 
     private int users;

@@ -6,14 +6,15 @@ import java.time.Duration;
 
 /** Counts the runs that have a lock or ask for one, so that a shutdown can wait for them. */
 final class RunningJobs {
-  /** Spring interrupts its tasks between two closes, and such a job needs a moment to unlock. */
+  /**
+   * The minimum wait of a second close, so that jobs that Spring has just interrupted can unlock.
+   */
   private static final Duration LAST_WAIT = Duration.ofSeconds(2);
 
   private int count;
   private boolean isClosed;
   private Long endNs;
 
-  /** Returns false after the close. */
   synchronized boolean enter() {
     if (!isClosed) count++;
     return !isClosed;
@@ -24,12 +25,13 @@ final class RunningJobs {
     notifyAll();
   }
 
-  /** Only the first call counts. */
   synchronized void setDeadline(Duration limit) {
     if (endNs == null) endNs = System.nanoTime() + limit.toNanos();
   }
 
-  /** An interrupt ends the wait, and is kept. */
+  /**
+   * Waits for the runs until the deadline. An interrupt ends the wait, and its flag is preserved.
+   */
   synchronized void close(Duration limit) {
     setDeadline(limit);
     if (isClosed && endNs - System.nanoTime() < LAST_WAIT.toNanos())

@@ -27,7 +27,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * JdbcTemplate} or jOOQ. All threads can share one.
  */
 public final class TransactionFence {
-  /** These fenced transactions wait for an inner one of the same thread. */
+  /** This thread's fenced transactions that are suspended for an inner one. */
   private static final ThreadLocal<List<Check>> SUSPENDED = ThreadLocal.withInitial(ArrayList::new);
 
   private final PostgresGuard guard;
@@ -41,10 +41,10 @@ public final class TransactionFence {
 
   /**
    * Makes the commit of the current transaction depend on the lock. Call it before the first read.
-   * It refreshes the entities that were loaded earlier, but not the values that you have taken from
-   * them. It throws {@link ErrorCode#LOCK_LOST} if the lock is lost or a later holder has used the
-   * database, and the transaction then cannot commit. The commit also fails if the token is no
-   * longer held by then. The wait for an earlier holder ends with the timeout of the transaction.
+   * It refreshes entities that were loaded earlier, but not values that you copied from them. It
+   * throws {@link ErrorCode#LOCK_LOST} if the lock is lost or a later holder has used the database,
+   * and the transaction then cannot commit. The commit also fails if the lock is no longer held by
+   * then. The transaction's timeout limits the wait for an earlier holder.
    */
   public void join(Held lock) {
     Errors.present("the lock", lock);
@@ -77,7 +77,7 @@ public final class TransactionFence {
         .orElseThrow(() -> Errors.refusal(ErrorCode.INVALID, message));
   }
 
-  /** Spring's proxy gives each statement the time that the transaction has left. */
+  /** Fences through Spring's proxy, which applies the transaction's timeout to each statement. */
   private void fenceInTime(Held lock, ConnectionHolder holder) {
     try (var connection = new TransactionAwareDataSourceProxy(source).getConnection()) {
       guard.fence(lock, connection);
@@ -108,14 +108,16 @@ public final class TransactionFence {
             + "; call guard.raise(lock) before the outer transaction begins");
   }
 
-  /** The fence rows stay locked from this check through the flush of JPA to the commit. */
+  /**
+   * Checks the fence before the commit. The rows stay locked through JPA's flush until the commit.
+   */
   private final class Check implements TransactionSynchronization {
     final Held lock;
     final Connection connection;
     RuntimeException refusal;
     boolean isEnding;
 
-    /** A later claim of this transaction shares a kept name, and has raised its token. */
+    /** True if a later claim of this transaction has raised the fence of one of these names. */
     boolean isOvertaken;
 
     Check(Held lock, Connection connection) {

@@ -17,13 +17,15 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /**
  * Keeps other hosts from repeating a run that has just begun here. A minimum hold would also skip
- * the runs of a frequent job, so this host holds a second name, and may run the job again.
+ * this host's next runs, so the host holds a second name instead: the job's turn.
  */
 final class Turns {
-  /** A request may take this long during a failover. */
+  /** How late another host's request may arrive, as during a failover. */
   private static final Duration LATENESS = Duration.ofSeconds(5);
 
-  /** All providers of a keeper are one host. The monitor of this map guards the turns too. */
+  /**
+   * The held turns, shared by all providers of a keeper. This map's monitor also guards each turn.
+   */
   private static final Map<Key, Turn> HELD = new HashMap<>();
 
   private record Key(Keeper keeper, String name) {}
@@ -37,8 +39,8 @@ final class Turns {
   }
 
   /**
-   * Returns null if it is the turn of another host. Call this before asking for the job's lock,
-   * which a host that may not run it would otherwise keep from the one that may.
+   * Returns null if another host has the turn. Call this before taking the job's lock, or a host
+   * without the turn could block the host that has it.
    */
   Attempt take(LockConfiguration job, Duration minHold) throws InterruptedException {
     var time = Collections.min(List.of(LATENESS, job.getLockAtMostFor()));
@@ -57,7 +59,7 @@ final class Turns {
     }
   }
 
-  /** It is released when no attempt and no recent run uses it. */
+  /** A held turn, which is released when no attempt or recent run uses it. */
   private static final class Turn {
     private final Key key;
     private final Held lock;
@@ -82,7 +84,10 @@ final class Turns {
       }
     }
 
-    /** If this host stops, the others take over a frequent job in time for its next runs. */
+    /**
+     * Keeps the turn for this long, or after a close for half the interval between the last two
+     * runs.
+     */
     void keepFor(Duration time) {
       synchronized (HELD) {
         use();
@@ -93,13 +98,13 @@ final class Turns {
         try {
           lock.coolDownAtClose(cooldown);
         } catch (LockkeeperException lost) {
-          // The job's own lock is lost too, and its lock delay keeps the others out.
+          // The job's lock is lost too, and its lock delay keeps other hosts out.
         }
       }
     }
   }
 
-  /** One call for a job's lock. It has no turn if the minimum hold is long enough. */
+  /** One attempt to take a job's lock. The turn is null if the minimum hold is long enough. */
   static final class Attempt implements AutoCloseable {
     private final Turn turn;
     private final Duration time;

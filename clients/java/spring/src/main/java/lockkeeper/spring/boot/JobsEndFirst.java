@@ -19,7 +19,9 @@ final class JobsEndFirst implements SmartLifecycle, ApplicationListener<ContextC
   private final ConfigurableApplicationContext context;
   private volatile boolean isRunning;
 
-  /** It is empty until the close, because a context that is only stopped may start again. */
+  /**
+   * The providers to close. Empty until the context closes, because a stopped context may restart.
+   */
   private volatile List<KeeperLockProvider> closing = List.of();
 
   JobsEndFirst(ConfigurableApplicationContext context) {

@@ -11,7 +11,7 @@ import org.springframework.util.StringUtils;
 final class KeeperClosesLast implements BeanFactoryPostProcessor {
   @Override
   public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
-    // A keeper of the application may itself depend on an executor.
+    // Skip a keeper that the application defines, which may itself depend on an executor.
     if (!beans.containsBeanDefinition(LockkeeperAutoConfiguration.KEEPER)) return;
     var last =
         beans.containsBeanDefinition(LockkeeperAutoConfiguration.PROVIDER)

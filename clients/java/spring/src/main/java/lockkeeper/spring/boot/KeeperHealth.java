@@ -6,11 +6,11 @@ import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 
 /**
- * The health of a keeper. In an outage it is UNKNOWN and not DOWN, because a restart of the
- * application would not help, and many probes ask for its whole health.
+ * A keeper's health. An outage is UNKNOWN, not DOWN, because many probes restart an application
+ * that is DOWN, which would not help.
  */
 record KeeperHealth(String status, Map<String, String> details) {
-  /** A probe of Kubernetes waits for one second by default. */
+  /** Stays below the one-second default timeout of a Kubernetes probe. */
   private static final Duration WAIT = Duration.ofMillis(500);
 
   static KeeperHealth of(Keeper keeper) {

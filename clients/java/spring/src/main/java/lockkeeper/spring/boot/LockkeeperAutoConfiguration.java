@@ -28,8 +28,8 @@ import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Creates the beans of Lockkeeper in Spring Boot 3 and 4 if {@code lockkeeper.enabled} is true.
- * Each yields to a bean of the application.
+ * Creates Lockkeeper's beans in Spring Boot 3 and 4 if {@code lockkeeper.enabled} is true. An
+ * application's own bean takes precedence.
  */
 @AutoConfiguration(
     afterName = {
@@ -133,7 +133,7 @@ public final class LockkeeperAutoConfiguration {
     }
   }
 
-  /** Here the interface has no type parameter, so Spring cannot inspect a class that gives one. */
+  /** Uses the raw interface, because in Boot 3 LockRegistry has no type parameter. */
   @Configuration(proxyBeanMethods = false)
   @ConditionalOnClass(name = "org.springframework.integration.support.locks.LockRegistry")
   @ConditionalOnMissingClass(OF_INTEGRATION_7)

@@ -6,9 +6,9 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * The properties {@code lockkeeper.*}. Spring also binds the variables {@code LOCKKEEPER_*} to
- * them. So none is named token: {@code LOCKKEEPER_TOKEN} is the fencing token of a command that
- * runs under a lock.
+ * The {@code lockkeeper.*} properties. Spring also binds the {@code LOCKKEEPER_*} variables to
+ * them. No property is named token, because {@code LOCKKEEPER_TOKEN} is the fencing token of a
+ * command that runs under a lock.
  *
  * @param enabled Whether to create the beans of Lockkeeper.
  * @param addresses Some nodes, as host:port.
@@ -37,7 +37,7 @@ public record LockkeeperProperties(
     @DefaultValue Guard guard,
     @DefaultValue Shedlock shedlock,
     @DefaultValue Registry registry) {
-  /** Leaves out the credential. */
+  /** Returns a description without the credentials. */
   @Override
   public String toString() {
     return "lockkeeper at " + addresses;

@@ -22,9 +22,11 @@ import org.hibernate.type.ComponentType;
 import org.hibernate.type.ManyToOneType;
 import org.hibernate.type.Type;
 
-/** The columns of one class of entities that a refresh makes newer, and the query for them. */
+/** The columns of one entity class that a refresh updates, and the query that reads them. */
 final class Columns {
-  /** A column, a reference, or an embeddable with its parts. The slot is its place in a row. */
+  /**
+   * A column, a reference, or an embeddable with its parts. The slot is its index in a result row.
+   */
   record Part(String path, AttributeMapping mapping, Type type, int slot, List<Part> parts) {
     int position() {
       return mapping.getStateArrayPosition();
@@ -56,7 +58,7 @@ final class Columns {
     this.persister = persister;
     Class<?> type = persister.getMappedClass();
     parts = partsOf("", persister, persister.getPropertyTypes());
-    // A new version would hide the conflict that protects such an entity.
+    // Versioned entities are skipped: refreshing would hide the conflict that protects them.
     isLeftAlone =
         parts.isEmpty()
             || persister.isVersioned()
@@ -65,7 +67,7 @@ final class Columns {
     isWrittenWhole = tables.size() <= 1 && findAnnotation(type, DynamicUpdate.class) == null;
   }
 
-  /** Nobody else can change a row that this transaction has written. */
+  /** False if the entity is never refreshed, or this transaction has written its whole row. */
   boolean mayBeOld(EntityEntry entry) {
     return !isLeftAlone && !(isWrittenWhole && entry.getLockMode() == LockMode.WRITE);
   }
@@ -98,7 +100,7 @@ final class Columns {
       if (!hasSubclasses)
         return partsOf(path + ".", embedded.getEmbeddableTypeDescriptor(), component.getSubtypes());
     } else if (type instanceof ManyToOneType reference) {
-      // A restriction may hide the target, so a missing id does not mean that the key is null.
+      // A restriction may hide the target, so also select whether the foreign key is null.
       var alias = "r" + selected.size();
       var target = reference.getAssociatedEntityName();
       joins.append(" left join %s %s on %s = e.%s".formatted(target, alias, alias, path));

@@ -11,7 +11,7 @@ import lockkeeper.internal.Connections;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Asks a database about the transaction of this thread, without giving that a snapshot. */
+/** Asks a database about this thread's transaction without making it take a snapshot. */
 final class Database {
   private static final String POSTGRES = "PostgreSQL";
   private static final Set<String> MYSQL = Set.of("MySQL", "MariaDB");
@@ -23,17 +23,17 @@ final class Database {
     this.connection = connection;
   }
 
-  /** Above read committed, doubt counts as a snapshot. */
+  /** True if a transaction above read committed may already have taken its snapshot. */
   static boolean anyMayHaveSnapshot() {
     var connections = ManagedConnections.bound();
     if (connections.stream().anyMatch(Database::mayHaveSnapshot)) return true;
-    // Under JTA, Spring does not know the connection of Hibernate.
+    // Under JTA, Spring does not know Hibernate's connection, so ask Hibernate.
     return TransactionObserver.HAS_HIBERNATE
         && ManagedConnections.all().isEmpty()
         && Entities.anyConnection(Database::mayHaveSnapshot);
   }
 
-  /** PostgreSQL answers the commit of a failed transaction with a silent rollback. */
+  /** Detects a failed transaction, whose commit PostgreSQL silently turns into a rollback. */
   static boolean anyHasFailed() {
     return ManagedConnections.bound().stream().anyMatch(Database::hasFailed);
   }
@@ -48,15 +48,15 @@ final class Database {
   }
 
   /**
-   * Returns true if the next query would begin a transaction that only a commit or a rollback ends.
-   * Doubt counts as false, because a transaction that the program has begun may have its writes.
+   * Returns true if the next query would begin a transaction that needs a commit or a rollback.
+   * Returns false when in doubt, because an open transaction may have the program's writes.
    */
   static boolean wouldBegin(Connection connection) throws SQLException {
     if (connection.getAutoCommit()) return false;
     var product = connection.getMetaData().getDatabaseProductName();
     if (MYSQL.contains(product)) return new Database(connection).isIdleInMysql();
     if (!POSTGRES.equals(product) || hasBegun(connection, true)) return false;
-    // This is the control: a pool that answers by itself gives the same answer after a statement.
+    // Verify that hasBegun works here: after a statement, it must return true.
     execute(connection, "show transaction_isolation");
     return hasBegun(connection, false);
   }
@@ -89,13 +89,13 @@ final class Database {
       if (POSTGRES.equals(product)) return database.mayHaveSnapshotInPostgres();
       return database.usesSnapshot() && !(MYSQL.contains(product) && database.isIdleInMysql());
     } catch (SQLException failed) {
-      // A transaction that has failed may go on after a rollback to a savepoint.
+      // A failed transaction may continue from a savepoint, so use the level that Spring knows.
       var level = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
       return level != null && level > Connection.TRANSACTION_READ_COMMITTED;
     }
   }
 
-  /** The level may be the default of the pool or the database, which Spring does not know. */
+  /** Asks the connection, because Spring does not know the pool's or database's default level. */
   private boolean usesSnapshot() throws SQLException {
     return connection.getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED;
   }
@@ -103,18 +103,18 @@ final class Database {
   private boolean mayHaveSnapshotInPostgres() throws SQLException {
     boolean seemsIdle = !hasBegun(connection, true);
     if (seemsIdle && !usesSnapshot()) return false;
-    // A pool may remember an old level. This statement takes no snapshot.
+    // Ask the server, because a pool may cache an old level. SHOW takes no snapshot.
     try (var statement = connection.createStatement();
         var level = statement.executeQuery("show transaction_isolation")) {
       if (level.next() && level.getString(1).startsWith("read ")) return false;
     }
-    // This is the control: the same question must now get the other answer.
+    // Verify that hasBegun works here: after the SHOW, it must return true.
     if (!seemsIdle || !hasBegun(connection, false)) return true;
     try {
-      // The transaction has only that statement, which the next lock would take for the program's.
+      // End the transaction that the SHOW began, or the next lock would take it for a snapshot.
       connection.rollback();
     } catch (SQLException ofJta) {
-      // That lock is then refused.
+      // JTA forbids the rollback, so the next lock will be refused.
     }
     return false;
   }
@@ -128,8 +128,8 @@ final class Database {
   }
 
   /**
-   * MySQL refuses this statement in a transaction that has used a table, and leaves that open. A
-   * proxy may accept it by itself, so the control prepares it, which only the server can do.
+   * Probes with SET TRANSACTION, which MySQL refuses harmlessly once a table has been used. A proxy
+   * may answer by itself, so the probe is repeated as a prepared statement.
    */
   private boolean isIdleInMysql() {
     try {
@@ -149,7 +149,7 @@ final class Database {
   private boolean mayBlockOthers() {
     try {
       var product = connection.getMetaData().getDatabaseProductName();
-      // MySQL ends each wait for a row by itself.
+      // MySQL times out row waits by itself.
       if (!POSTGRES.equals(product)) return !MYSQL.contains(product);
       if (!Connections.hasBegun(connection) && usesSnapshot()) return false;
       var earlier = waiters;
@@ -160,7 +160,10 @@ final class Database {
     }
   }
 
-  /** These may also wait for a suspended transaction of this thread, or for its waiters. */
+  /**
+   * Returns all transactions that wait for a lock, since any may be waiting indirectly for this
+   * thread.
+   */
   private Set<String> findWaiters() throws SQLException {
     Set<String> found = new HashSet<>();
     try (var statement = connection.createStatement();

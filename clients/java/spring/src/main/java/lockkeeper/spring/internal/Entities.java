@@ -16,9 +16,7 @@ import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/**
- * Keeps the persistence contexts of this thread from giving an entity that is older than a lock.
- */
+/** Refreshes this thread's persistence contexts, so that no entity is older than a new lock. */
 final class Entities {
   private Entities() {}
 
@@ -42,8 +40,9 @@ final class Entities {
   }
 
   /**
-   * A context that is never flushed does not notice that a transaction has saved its entities.
-   * After the release, the changes of the next holder would look like a conflict with them.
+   * Before a release, refreshes the changed entities of contexts that are never flushed. Such a
+   * context does not notice when they are saved, and would see the next holder's changes as a
+   * conflict.
    */
   static void refreshSaved() {
     for (var context : contexts()) {
@@ -51,12 +50,12 @@ final class Entities {
         if (!isNeverFlushed(context)) continue;
         var _ = new Refresh(sessionOf(context), true, true).run();
       } catch (RuntimeException error) {
-        // No release may fail, and the next lock compares these entities again.
+        // A release must not fail, and the next lock compares these entities again.
       }
     }
   }
 
-  /** A context that does not answer counts as a match. */
+  /** A closed or stateless context counts as being in a transaction. */
   static boolean isInTransaction(EntityManagerHolder context) {
     try {
       return context.getEntityManager().isJoinedToTransaction();
@@ -65,7 +64,6 @@ final class Entities {
     }
   }
 
-  /** Returns false for a context that has only joined a transaction of JTA. */
   static boolean hasOwnTransaction(EntityManagerHolder context) {
     var session = anySessionOf(context);
     return session != null
@@ -73,7 +71,6 @@ final class Entities {
         && session.isTransactionInProgress();
   }
 
-  /** Returns true if this holds for the connection of a session that has a transaction. */
   static boolean anyConnection(ReturningWork<Boolean> test) {
     return contexts().stream()
         .filter(Entities::isInTransaction)
@@ -95,7 +92,10 @@ final class Entities {
     return null;
   }
 
-  /** Spring keeps such a context for a scope without a real transaction, as for a step of Batch. */
+  /**
+   * True for a context that Spring keeps for a scope without a real transaction, such as a Batch
+   * step.
+   */
   private static boolean isNeverFlushed(EntityManagerHolder context) {
     return context.isSynchronizedWithTransaction() && !isInTransaction(context);
   }
@@ -114,7 +114,7 @@ final class Entities {
     var session = anySessionOf(context);
     if (session == null) return null;
     var entities = session.getPersistenceContext();
-    // The lock may be taken by a listener of an entity, or after a statement has failed.
+    // Skip a session that is inside an entity listener, or whose transaction is rollback-only.
     boolean isBusy =
         entities.isFlushing() || entities.getCascadeLevel() > 0 || !entities.isLoadFinished();
     boolean isDoomed =

@@ -15,8 +15,9 @@ public final class ManagedConnections {
   private ManagedConnections() {}
 
   /**
-   * A {@code JdbcTemplate} also binds a connection to a transaction on another resource, and marks
-   * it as synchronized. Of the managers, only the one for JDBC sets that mark too.
+   * Returns the connection of a managed transaction on this data source. A connection marked as
+   * synchronized may instead come from a {@code JdbcTemplate}, so the JDBC manager is asked about
+   * those.
    */
   public static Optional<ConnectionHolder> of(DataSource source) {
     if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder
@@ -34,7 +35,7 @@ public final class ManagedConnections {
     return holders;
   }
 
-  /** Returns all that are bound, also those that JTA will commit. */
+  /** Returns all connections bound to this thread, including those that JTA will commit. */
   static List<Connection> bound() {
     List<Connection> connections = new ArrayList<>();
     for (var each : TransactionSynchronizationManager.getResourceMap().values()) {
@@ -55,14 +56,14 @@ public final class ManagedConnections {
         : null;
   }
 
-  /** Returns the data source under which Spring binds the connections of this one. */
+  /** Returns the data source that Spring uses as the key for this source's connections. */
   public static DataSource poolOf(DataSource source) {
     return source instanceof TransactionAwareDataSourceProxy proxy
         ? proxy.getTargetDataSource()
         : source;
   }
 
-  /** Spring answers this question only to a subclass. */
+  /** Exposes isExistingTransaction, which Spring makes available only to subclasses. */
   private static final class JdbcProbe extends DataSourceTransactionManager {
     private static final long serialVersionUID = 1;
 

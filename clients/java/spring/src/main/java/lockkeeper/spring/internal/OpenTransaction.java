@@ -16,12 +16,15 @@ import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A Spring transaction. If it may write, it keeps locks and keys to its end. */
+/** A Spring transaction. If it may write, it keeps locks and keys until it ends. */
 public final class OpenTransaction implements TransactionSynchronization, HoldObserver.Transaction {
-  /** This is the name of the transaction around the test that a thread runs. */
+  /** The name of the transaction that wraps the thread's current test. */
   static final ThreadLocal<String> OF_TEST = new ThreadLocal<>();
 
-  /** Spring hides a transaction while another one runs inside it, also one of another manager. */
+  /**
+   * The innermost suspended transaction. Spring hides a transaction during any inner one, even of
+   * another manager.
+   */
   private static final ThreadLocal<OpenTransaction> INNERMOST_HIDDEN = new ThreadLocal<>();
 
   private record Result(int number, Consumer<Boolean> listener) {}
@@ -30,7 +33,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   private final Queue<Runnable> releases = new ArrayDeque<>();
   private final Deque<Result> results = new ArrayDeque<>();
 
-  /** This has the number of the first result after each savepoint. */
+  /** Maps each savepoint to the number of the first result added after it. */
   private final IdentityHashMap<Object, Integer> savepoints = new IdentityHashMap<>();
 
   private int resultCount;
@@ -38,10 +41,13 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   private boolean hasFailed;
   private InterruptedException interrupt;
 
-  /** The error of the commit has taken the place of the interrupt of this thread. */
+  /**
+   * The thread to interrupt again at the end, because a commit error replaced its
+   * InterruptedException.
+   */
   private Thread interrupted;
 
-  /** These four describe it while it is hidden. */
+  /** These four fields describe the transaction while it is suspended. */
   private OpenTransaction outer;
 
   private boolean mayWrite;
@@ -60,7 +66,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     var current = currentWriting();
     if (current != null) all.add(current);
     var bound = boundResources();
-    // Only its own manager takes the resources of a transaction from the thread.
+    // A hidden transaction whose resources are still bound has another manager, and still gets
+    // writes.
     for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer) {
       if (bound.removeAll(each.resources) && each.mayWrite) all.add(each);
     }
@@ -68,7 +75,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     return all;
   }
 
-  /** Returns those of the hidden transactions, which keep their rows locked. */
+  /** Returns the connections of the suspended transactions, which keep their rows locked. */
   static List<ConnectionHolder> hiddenConnections() {
     List<ConnectionHolder> all = new ArrayList<>();
     for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer)
@@ -76,7 +83,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     return all;
   }
 
-  /** Spring commits after a checked exception, and the program may have done half of its work. */
+  /** Fails the nearest writing transaction, which Spring would otherwise commit half done. */
   static void onInterrupted(InterruptedException interrupt) {
     var nearest = currentWriting();
     for (var each = INNERMOST_HIDDEN.get(); nearest == null && each != null; each = each.outer) {
@@ -85,7 +92,6 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     if (nearest != null) nearest.interrupt = interrupt;
   }
 
-  /** The thread must have a transaction. */
   static OpenTransaction current() {
     for (var each : TransactionSynchronizationManager.getSynchronizations()) {
       if (each instanceof OpenTransaction known) return known;
@@ -95,7 +101,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     return transaction;
   }
 
-  /** Spring marks a resource until its transaction has ended. */
+  /** Returns the thread's resources that Spring has marked as part of a transaction. */
   private static List<ResourceHolderSupport> boundResources() {
     List<ResourceHolderSupport> bound = new ArrayList<>();
     for (var each : TransactionSynchronizationManager.getResourceMap().values()) {
@@ -138,7 +144,10 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     results.add(new Result(resultCount++, listener));
   }
 
-  /** This comes first, so that the locks are free in the application's own afterCommit. */
+  /**
+   * Returns the highest precedence, so that the locks are free in the application's own
+   * afterCommit.
+   */
   @Override
   public int getOrder() {
     return HIGHEST_PRECEDENCE;
@@ -159,7 +168,9 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     else INNERMOST_HIDDEN.set(outer);
   }
 
-  /** Spring calls this and the next method from its version 6.2. */
+  /**
+   * Notes which results a rollback to this savepoint undoes. Spring calls this from version 6.2.
+   */
   @Override
   public void savepoint(Object savepoint) {
     savepoints.put(savepoint, resultCount);
@@ -182,15 +193,17 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     checks.forEach(Runnable::run);
   }
 
-  /** The program may have caught the error of a statement, even in its own beforeCommit. */
+  /**
+   * Checks for a failed statement that the program has caught, possibly in its own beforeCommit.
+   */
   @Override
   public void beforeCompletion() {
     hasFailed = !results.isEmpty() && TransactionObserver.HAS_JDBC && Database.anyHasFailed();
   }
 
   /**
-   * Spring also calls this at the end of its part of a transaction of JTA that it has only joined.
-   * So only a connection that its own manager commits proves the commit.
+   * Releases early, but only if Spring's own manager committed a connection. Spring also calls this
+   * when it leaves a JTA transaction that it merely joined.
    */
   @Override
   public void afterCommit() {

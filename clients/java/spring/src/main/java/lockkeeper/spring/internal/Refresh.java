@@ -27,12 +27,10 @@ import org.hibernate.type.ComponentType;
 import org.hibernate.type.UserComponentType;
 
 /**
- * Makes the columns of the entities of one session newer, in the objects that the program has. It
- * compares three values of each: as it was loaded, as it is now, and as it is stored. It is used
- * once.
+ * Updates one session's entities in place with newer column values. It merges three values per
+ * column: as loaded, as now in memory, and as stored. An instance is used once.
  */
 final class Refresh {
-  /** The cause may be null. */
   record Conflict(String reason, RuntimeException cause) {}
 
   private final SessionImplementor session;
@@ -41,24 +39,24 @@ final class Refresh {
   private final Map<EntityPersister, List<EntityEntry>> entries = new LinkedHashMap<>();
   private final IdentityHashMap<EntityEntry, Object> entities = new IdentityHashMap<>();
 
-  /** A change of an embeddable that has two owners would be written to both. */
+  /**
+   * Embeddables with several owners. They are copied, not changed in place, which would affect
+   * every owner.
+   */
   private final Set<Object> shared = Collections.newSetFromMap(new IdentityHashMap<>());
 
-  /** Both sides have changed this column of the entity that is being merged. It may be null. */
+  /** A column of the current entity that changed both in memory and in the database, or null. */
   private String conflict;
 
-  /** The entity that is being merged has got a value from the database. */
   private boolean hasNewValue;
 
   private final List<EntityEntry> changed = new ArrayList<>();
 
-  /** These take back what the changed entities have got from the database. */
   private final List<Runnable> undoSteps = new ArrayList<>();
 
-  /** This is open while the refresh runs. */
   private Rows rows;
 
-  /** The program saves the entities of a session that is never flushed through other sessions. */
+  /** {@code isNeverFlushed} means that the program saves these entities through other sessions. */
   Refresh(SessionImplementor session, boolean isNeverFlushed, boolean isOnlyOfChanged) {
     this.session = session;
     this.isNeverFlushed = isNeverFlushed;
@@ -66,7 +64,7 @@ final class Refresh {
     for (var each : session.getPersistenceContext().reentrantSafeEntityEntries()) {
       var entity = each.getKey();
       var entry = each.getValue();
-      // Hibernate keeps no loaded values of a read-only entity, so its changes cannot be told.
+      // This also skips read-only entities, because Hibernate keeps no loaded values for them.
       if (entry.getStatus() != Status.MANAGED
           || !entry.isExistsInDatabase()
           || !Hibernate.isInitialized(entity)) continue;
@@ -82,10 +80,11 @@ final class Refresh {
     }
   }
 
-  /** Returns what keeps the entities from being refreshed. */
+  /** Refreshes the entities, and returns a conflict if that fails. */
   Optional<Conflict> run() {
     if (entries.isEmpty()) return Optional.empty();
-    // Without autocommit, a query begins a transaction, whose snapshot would outlast this lock.
+    // If the query begins a transaction, roll it back below, or its snapshot would outlast the
+    // lock.
     boolean beginsTransaction =
         !session.isTransactionInProgress() && session.doReturningWork(Database::wouldBegin);
     try {
@@ -102,9 +101,9 @@ final class Refresh {
   }
 
   /**
-   * An entity may derive fields from its columns, and only {@code @PostLoad} can show that these
-   * are old. But JPA calls that only after it has overwritten all fields. A second call may decode
-   * a field twice, or undo what the program has set, so no change that it makes is kept.
+   * Calls {@code @PostLoad} again to detect derived fields that the refresh has made stale. A
+   * second call may also decode a field twice or undo the program's changes. So any change that it
+   * makes is reverted and reported as a conflict.
    */
   private Optional<Conflict> repeatPostLoad() {
     if (changed.isEmpty()) return Optional.empty();
@@ -124,12 +123,12 @@ final class Refresh {
   }
 
   private static Conflict ofPostLoad(String effect, RuntimeException cause) {
-    // The writer may also be a trigger, a default of a column, or the program's own SQL.
+    // The message blames no holder, because a trigger or the program's SQL may have written the
+    // row.
     var reason = "a row is newer than its entity, and a new call of @PostLoad ";
     return new Conflict(reason + effect, cause);
   }
 
-  /** The loaded values go back too, so that the next lock finds the same rows changed. */
   private void undo() {
     undoSteps.reversed().forEach(Runnable::run);
   }
@@ -189,7 +188,9 @@ final class Refresh {
     else undoSteps.subList(firstStep, undoSteps.size()).clear();
   }
 
-  /** Changes both arrays, and returns the parts that are newer. */
+  /**
+   * Updates {@code loaded} and {@code current}, and returns the parts that were newer in the row.
+   */
   private List<Part> merge(List<Part> parts, Object[] loaded, Object[] current, Object[] row)
       throws SQLException {
     List<Part> newer = new ArrayList<>();
@@ -241,7 +242,9 @@ final class Refresh {
     return true;
   }
 
-  /** Hibernate stores a missing embeddable like one whose parts are all null. */
+  /**
+   * Returns an embeddable with these values, or null if all are null, which Hibernate stores alike.
+   */
   private Object copy(Part part, Object original, Object[] values) {
     if (areNull(values)) return null;
     var type = (ComponentType) part.type();
@@ -249,13 +252,13 @@ final class Refresh {
       return type.replacePropertyValues(original, values, session);
     if (original == null || !part.isMutable())
       return type.deepCopy(values.clone(), session.getFactory());
-    // Only a copy of the original has its parent.
+    // Copy the original, so that the copy keeps its reference to the parent.
     var copy = type.deepCopy(original, session.getFactory());
     type.setPropertyValues(copy, values);
     return copy;
   }
 
-  @SuppressWarnings("ReferenceEquality") // An embeddable that was set in place stays.
+  @SuppressWarnings("ReferenceEquality") // An embeddable changed in place is the same object.
   private void set(Object owner, List<Part> parts, Object[] before, Object[] after) {
     for (var part : parts) {
       int k = part.position();

@@ -6,27 +6,27 @@ import org.springframework.transaction.support.ResourceHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Spring Batch puts a transaction that commits nothing around each step. It still keeps one
- * persistence context for all queries that have no transaction of their own.
+ * Detects the transaction that Spring Batch puts around a step. It commits nothing, but keeps one
+ * persistence context open.
  */
 final class ResourcelessTransaction {
   private ResourcelessTransaction() {}
 
-  /** Returns false if this thread also has a real transaction, inside or around that one. */
+  /** Returns true if this thread has a resourceless transaction and no real one. */
   static boolean isCurrent() {
     var resources = TransactionSynchronizationManager.getResourceMap();
     return resources.keySet().stream().anyMatch(key -> isManager(key.getClass()))
         && resources.values().stream().noneMatch(ResourcelessTransaction::mayCommit);
   }
 
-  /** The manager binds itself to the thread. Its package depends on the version of Batch. */
+  /** Matches by the simple name, because the manager's package depends on the Batch version. */
   private static boolean isManager(Class<?> type) {
     return type != null
         && (type.getName().endsWith(".ResourcelessTransactionManager")
             || isManager(type.getSuperclass()));
   }
 
-  /** A mere query binds a connection or a persistence context too. */
+  /** True if the resource belongs to a real transaction, and was not just bound by a query. */
   private static boolean mayCommit(Object resource) {
     if (TransactionObserver.HAS_JDBC && resource instanceof ConnectionHolder)
       return !ManagedConnections.all().isEmpty();

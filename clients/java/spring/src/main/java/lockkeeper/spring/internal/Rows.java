@@ -21,8 +21,8 @@ import org.hibernate.metamodel.mapping.AttributeMapping;
 import org.hibernate.metamodel.mapping.JdbcMapping;
 
 /**
- * Reads the columns of entities in batches. It has a second session on the same connection, so it
- * sees the rows as that transaction does, flushes nothing, and a failure dooms nothing.
+ * Reads entity columns in batches through a second session on the same connection. That session
+ * sees what the transaction sees, flushes nothing, and can fail without forcing a rollback.
  */
 final class Rows implements AutoCloseable {
   private static final int BATCH_SIZE = 500;
@@ -32,7 +32,7 @@ final class Rows implements AutoCloseable {
   private final Session reader;
   private final Set<AttributeMapping> padded = new HashSet<>();
 
-  /** There, a failed statement ends the transaction. */
+  /** True inside a PostgreSQL transaction, where a statement that may fail needs a savepoint. */
   private final boolean isInPostgres;
 
   Rows(SessionImplementor original, Connection connection) throws SQLException {
@@ -43,7 +43,6 @@ final class Rows implements AutoCloseable {
     reader = ofSameTenant.connection(connection).autoJoinTransactions(false).openSession();
   }
 
-  /** Leaves out an entity whose row is not found. */
   Map<EntityEntry, Object[]> read(Columns columns, List<EntityEntry> entries) throws SQLException {
     Map<EntityEntry, Object[]> rows = new LinkedHashMap<>();
     execute("savepoint lockkeeper_refresh");
@@ -51,7 +50,7 @@ final class Rows implements AutoCloseable {
       for (var batch : entries.stream().gather(Gatherers.windowFixed(BATCH_SIZE)).toList())
         read(columns, batch, rows);
     } catch (SQLGrammarException hasNoTable) {
-      // Only native queries give such entities.
+      // Skip entities without a table, which only native queries produce.
       execute("rollback to savepoint lockkeeper_refresh");
     }
     execute("release savepoint lockkeeper_refresh");
@@ -66,14 +65,14 @@ final class Rows implements AutoCloseable {
       found.put(original.generateEntityKey(row[0], columns.persister), row);
     for (var entry : batch) rows.compute(entry, (_, _) -> found.remove(entry.getEntityKey()));
     if (found.isEmpty()) return;
-    // The database spells an id in another way, as where it ignores the case.
+    // The database spelled an id differently, as when it ignores case, so read the rest one by one.
     for (var entry : batch) {
       if (batch.size() == 1) rows.put(entry, found.values().iterator().next());
       else if (!rows.containsKey(entry)) read(columns, List.of(entry), rows);
     }
   }
 
-  /** Returns true if the database does not count the spaces at the end of this stored text. */
+  /** Returns true if the database treats the trailing spaces of this text as padding. */
   boolean isPadded(Part part, Object id, String stored) {
     if (padded.contains(part.mapping())) return true;
     var entity = part.mapping().findContainingEntityMapping().getEntityName();
@@ -85,7 +84,6 @@ final class Rows implements AutoCloseable {
         && padded.add(part.mapping());
   }
 
-  /** Returns true if PostgreSQL would store both texts as the same document. */
   boolean isSameJson(String one, String other) throws SQLException {
     if (!Database.isPostgres(connection)) return false;
     boolean isSame = false;
@@ -102,7 +100,7 @@ final class Rows implements AutoCloseable {
     return isSame;
   }
 
-  /** Returns true if this transaction's own SQL has written the row. Only PostgreSQL tells. */
+  /** Returns true if this transaction has written the row. Always false outside PostgreSQL. */
   @SuppressWarnings("unchecked") // Each value has the type of its mapping.
   boolean isWrittenHere(EntityEntry entry) throws SQLException {
     if (!isInPostgres) return false;

@@ -25,18 +25,16 @@ import org.hibernate.type.BasicType;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Remembers all fields of the entities of a session, also the transient ones, and can put them
- * back.
+ * Saves all fields of a session's entities, including transient ones, and can restore them.
  *
- * <p>It includes what an entity owns: its embeddables, the mutable values of its columns, and the
- * contents of its arrays, collections and maps. Of any other object it remembers only the
- * reference, because that may be a bean which other threads use.
+ * <p>It includes what an entity owns: its embeddables, its mutable column values, and the contents
+ * of its arrays, collections and maps. For any other object it saves only the reference, because
+ * the object may be a bean that other threads use.
  */
 final class SavedFields {
-  /** A field of an entity. It also stands for all that the entity owns through that field. */
+  /** The entity field through which a saved value is reached. */
   private record Origin(EntityEntry entry, String field) {}
 
-  /** One value that can change, such as that of a field, or the elements of a list. */
   private record Saved<T>(Origin origin, T value, Supplier<T> read, Consumer<T> write) {
     boolean isChanged() {
       return !Objects.deepEquals(value, read.get());
@@ -48,7 +46,9 @@ final class SavedFields {
   private final Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
   private final Set<Object> columnValues = Collections.newSetFromMap(new IdentityHashMap<>());
 
-  /** Hibernate writes an enhanced entity whose field was assigned, also if that is put back. */
+  /**
+   * The dirty fields of each enhanced entity, saved because restoring a field marks it as dirty.
+   */
   private final IdentityHashMap<SelfDirtinessTracker, String[]> dirty = new IdentityHashMap<>();
 
   SavedFields(SessionImplementor session) {
@@ -71,7 +71,6 @@ final class SavedFields {
     }
   }
 
-  /** Names a field that has changed since. A new object that equals the old one is no change. */
   Optional<String> findChange() {
     return saved.stream()
         .filter(Saved::isChanged)
@@ -104,7 +103,7 @@ final class SavedFields {
     saveInside(origin, read.get(), isInColumn);
   }
 
-  @SuppressWarnings({"unchecked", "JavaUtilDate"}) // A container gets only its own elements back.
+  @SuppressWarnings({"unchecked", "JavaUtilDate"}) // A container is refilled with its own elements.
   private void saveInside(Origin origin, Object value, boolean isInColumn) {
     if (value == null
         || value instanceof Enum<?>
@@ -129,7 +128,7 @@ final class SavedFields {
     for (var element : elements) saveInside(origin, element, isData);
   }
 
-  /** Hibernate takes a collection that was filled again for a changed one, so this avoids that. */
+  /** Restores only on a change, because Hibernate treats any refilled collection as dirty. */
   private Object[] saveElements(Origin origin, Supplier<Object[]> read, Consumer<Object[]> write) {
     return save(
         origin,
@@ -172,13 +171,15 @@ final class SavedFields {
     return copy;
   }
 
-  /** Setting the same time would cut the nanoseconds of a {@code Timestamp}. */
-  @SuppressWarnings("JavaUtilDate") // Entities may have one.
+  /**
+   * Skips an unchanged time, because setTime would truncate the nanoseconds of a {@code Timestamp}.
+   */
+  @SuppressWarnings("JavaUtilDate") // Entities may use Date.
   private static void setTime(Date date, long ms) {
     if (date.getTime() != ms) date.setTime(ms);
   }
 
-  /** Leaves out the fields that Java hides, and those that Hibernate's enhancer has added. */
+  /** Returns the accessible instance fields, except those added by Hibernate's enhancer. */
   private static List<Field> fieldsOf(Object owner) {
     List<Field> fields = new ArrayList<>();
     ReflectionUtils.doWithFields(

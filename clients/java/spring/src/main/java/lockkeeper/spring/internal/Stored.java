@@ -19,7 +19,7 @@ import org.hibernate.type.BasicType;
 import org.hibernate.type.SqlTypes;
 
 /** The value of one column in the database, or the key of one reference. */
-@SuppressWarnings("ArrayRecordComponent") // Nothing compares two of these.
+@SuppressWarnings("ArrayRecordComponent") // Instances are never compared.
 record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
   /** Returns true if the database has what Hibernate would write for this value. */
   boolean matches(Object value) throws SQLException {
@@ -31,15 +31,18 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
     return value != null && isSameId(idOf(value), stored);
   }
 
-  /** Compares two values of the property, without the equals of an entity. */
-  @SuppressWarnings("ReferenceEquality") // A new entity has no id.
+  /** Compares two values of the property. Entities are compared by id, not with equals. */
+  @SuppressWarnings("ReferenceEquality") // A new entity has no id, so identity counts.
   boolean isSame(Object one, Object other) {
     if (one == other || one == null || other == null) return one == other;
     if (target() != null) return isSameId(idOf(one), idOf(other));
     return part.type().isEqual(one, other) || Objects.deepEquals(written(one), written(other));
   }
 
-  /** A program may read the fields of an eager reference, and those of a proxy are empty. */
+  /**
+   * Returns the stored value. An eager reference is loaded in full, because a proxy's fields are
+   * empty.
+   */
   Object value() {
     var stored = row[part.slot()];
     if (stored == null || target() == null) return stored;
@@ -64,8 +67,10 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
         && target().getIdentifierType().isEqual(one, other, session.getFactory());
   }
 
-  /** The class of a converted value or a JSON document may have no equals. */
-  @SuppressWarnings("unchecked") // It is a value of this type.
+  /**
+   * Returns the value as it would be written, because a converted or JSON class may lack equals.
+   */
+  @SuppressWarnings("unchecked") // The value belongs to this type.
   private Object written(Object value) {
     if (!(part.type() instanceof BasicType<?> type)) return value;
     if (type.getValueConverter() != null) return type.convertToRelationalValue(value);
@@ -74,7 +79,7 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
     return ((BasicType<Object>) type).getJavaTypeDescriptor().toString(value);
   }
 
-  /** The database pads a text of fixed length, and has its own order and spaces for JSON. */
+  /** True if the values differ only by the database's padding or its normalization of JSON. */
   private boolean isRespelled(Object value, Object stored) throws SQLException {
     if (value == null
         || stored == null
@@ -89,7 +94,7 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
         && rows.isPadded(part, row[0], kept);
   }
 
-  /** The database rounds the times and the amounts that the program has saved. */
+  /** True if the stored value is this time or amount as rounded by the database. */
   private boolean isRounded(Object value, Object stored) {
     if (value == null || stored == null) return false;
     var exact = written(value);
@@ -106,7 +111,7 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
     return Duration.between(time, kept).abs().compareTo(Duration.ofNanos(unitNs)) < 0;
   }
 
-  @SuppressWarnings("JavaUtilDate") // Entities may have one.
+  @SuppressWarnings("JavaUtilDate") // Entities may use Date.
   private static Object timeOf(Object value) {
     return value instanceof Date date ? Instant.ofEpochMilli(date.getTime()) : value;
   }

@@ -6,8 +6,8 @@ import org.springframework.test.context.transaction.TestTransaction;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Notes the transaction in which Spring wraps a test, which keeps no locks. A listener without an
- * order runs after the one that begins that transaction.
+ * Marks the transaction that Spring wraps around a test as one that keeps no locks. This listener
+ * has no order, so it runs after that transaction begins.
  */
 public final class TestTransactions implements TestExecutionListener {
   @Override

@@ -11,8 +11,7 @@ import lockkeeper.Outcome;
 import lockkeeper.internal.HoldObserver;
 
 /**
- * Shows a keeper the transactions and entities of the calling thread. It is also loaded in programs
- * without Spring.
+ * Shows a keeper the calling thread's transactions and entities. It must also load without Spring.
  */
 public final class TransactionObserver implements HoldObserver {
   static final boolean HAS_TRANSACTIONS =
@@ -27,7 +26,7 @@ public final class TransactionObserver implements HoldObserver {
     return HAS_TRANSACTIONS ? OpenTransaction.allWriting() : List.of();
   }
 
-  /** Throws if an entity cannot get its newer columns without a loss. */
+  /** Refreshes the thread's entities, and throws if that would lose a change. */
   public static void refreshEntities(Held lock) {
     if (HAS_HIBERNATE) Entities.refresh(lock);
   }

@@ -17,8 +17,8 @@ import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Stands for an outer transaction whose manager {@link WatchedManagers} does not know. Spring takes
- * no callback for that from an inner one, so a thread waits until their resources are unmarked.
+ * Represents outer transactions whose manager {@link WatchedManagers} does not know. Spring accepts
+ * no callback for them from an inner one, so a thread polls their resources until they end.
  */
 final class UnwatchedTransactions implements HoldObserver.Transaction {
   private static final long POLL_NS = 10_000_000;
@@ -34,8 +34,8 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   /**
-   * Takes the resources that no known outer transaction has. One is that of the current one. This
-   * first releases what has ended, so that the caller does not take such a lock for a kept one.
+   * Returns the unwatched transactions, if there are more resources than the current transaction
+   * explains. First releases the locks of ended transactions, so that they do not count as kept.
    */
   static List<UnwatchedTransactions> among(List<ResourceHolderSupport> bound) {
     var known = OF_THREAD.get();
@@ -54,8 +54,8 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   /**
-   * Takes the resources of a transaction that has ended. They stay marked during its callbacks,
-   * which may take locks. Among several, its own cannot be told.
+   * Remembers an ended transaction's connection, which stays marked during callbacks that may take
+   * locks. Does nothing if several resources are bound, because the right one is unknown.
    */
   static void onEnded(List<ResourceHolderSupport> bound) {
     var own = ofDatabases(bound);
@@ -66,7 +66,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
     return bound.stream().filter(each -> isOfManager(each) && !ENDED.contains(each)).toList();
   }
 
-  /** A mere query binds a connection or a persistence context too. */
+  /** True if the resource belongs to a manager's transaction, and was not just bound by a query. */
   private static boolean isOfManager(ResourceHolderSupport resource) {
     if (TransactionObserver.HAS_JDBC && resource instanceof ConnectionHolder holder)
       return ManagedConnections.all().contains(holder);
@@ -75,7 +75,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
         && Entities.hasOwnTransaction(context);
   }
 
-  /** Nothing can be checked before such a commit. */
+  /** Ignores the check, because there is no callback before such a commit. */
   @Override
   public synchronized void keep(Runnable check, Runnable release) {
     if (releases.isEmpty()) Thread.ofVirtual().name("lockkeeper-transaction").start(this::watch);
@@ -97,7 +97,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   private synchronized boolean releaseIfEnded() {
-    // The marks are plain fields of another thread.
+    // Another thread writes the resources' marks, which are not volatile.
     VarHandle.acquireFence();
     if (resources.stream().anyMatch(ResourceHolderSupport::isSynchronizedWithTransaction))
       return false;

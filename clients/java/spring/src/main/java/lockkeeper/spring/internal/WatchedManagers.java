@@ -6,7 +6,7 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 
-/** Listens to all transaction managers, because Spring hides a transaction during an inner one. */
+/** Tracks each transaction from its start, because Spring hides it during an inner one. */
 public final class WatchedManagers implements BeanPostProcessor {
   @Override
   public Object postProcessBeforeInitialization(Object bean, String name) {
