@@ -21,7 +21,7 @@ type link struct {
 	// renewalAt is when the pending renewal was sent. silentSince is when the first request since the node's last frame
 	// was sent. Each is 0 without such a request.
 	renewalAt, silentSince time.Duration
-	isRefusing bool
+	isRefusing             bool
 }
 
 // stayAttached keeps the session attached to a working node, preferably the leader.

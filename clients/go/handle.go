@@ -20,13 +20,13 @@ type grant struct {
 // handle is the session's side of a [Lock]. Its methods require session.mu.
 type handle struct {
 	grant
-	session   *session
-	claim     *wire.AcquireRequest // nil for a lock from TryLockAny
-	owner     string
-	lockDelay time.Duration
-	grantedAt time.Duration
-	ctx       context.Context
-	cancel    context.CancelCauseFunc
+	session        *session
+	claim          *wire.AcquireRequest // nil for a lock from TryLockAny
+	owner          string
+	lockDelay      time.Duration
+	grantedAt      time.Duration
+	ctx            context.Context
+	cancel         context.CancelCauseFunc
 	requested      chan struct{}
 	isWorking      atomic.Bool // true while a work function runs under this lock
 	hasLentContext atomic.Bool

@@ -17,7 +17,7 @@ type hold struct {
 	names     []string
 	owner     string
 	lockDelay time.Duration
-	limited []*handle
+	limited   []*handle
 	// unanswered counts the pending requests that reenter or release the claim.
 	unanswered int
 	// overdue is the loss error, set once a maximum hold is exceeded. owed then counts the releases left to send, and

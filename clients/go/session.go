@@ -32,24 +32,24 @@ type session struct {
 	checkLink wakeup
 	checkTime wakeup
 
-	mu              *sync.Mutex // the keeper's mutex
-	route           *route
-	id, key         uint64 // id is 0 until the session is open
-	clusterID       string
-	lease           lease
-	link            *link
-	linkChanged     chan struct{}
-	search          *search
-	slots           slots
-	needRoom        []*request         // the requests that every node refuses as BUSY, oldest refusal first
-	ownSeq          uint64             // the last seq of slot 0, which carries renewals and the close
-	locks           map[uint64]*handle // the newest handle of each token
-	holds           map[uint64]*hold
-	overdueHolds    index[string, *hold]  // the holds that are past their limit but not yet freed, by owner
-	heldBack        map[*request]struct{} // placeholders for acquires that wait for a release before being sent
-	longWaits       longWaits
-	queued          map[*handle]chan struct{} // each channel is closed when its release is answered
-	unsure          chan struct{}             // closed while renewals are late
+	mu           *sync.Mutex // the keeper's mutex
+	route        *route
+	id, key      uint64 // id is 0 until the session is open
+	clusterID    string
+	lease        lease
+	link         *link
+	linkChanged  chan struct{}
+	search       *search
+	slots        slots
+	needRoom     []*request         // the requests that every node refuses as BUSY, oldest refusal first
+	ownSeq       uint64             // the last seq of slot 0, which carries renewals and the close
+	locks        map[uint64]*handle // the newest handle of each token
+	holds        map[uint64]*hold
+	overdueHolds index[string, *hold]  // the holds that are past their limit but not yet freed, by owner
+	heldBack     map[*request]struct{} // placeholders for acquires that wait for a release before being sent
+	longWaits    longWaits
+	queued       map[*handle]chan struct{} // each channel is closed when its release is answered
+	unsure       chan struct{}             // closed while renewals are late
 	// recent notices, because a forced release may be reported before its grant
 	notices         []*wire.ClaimNotice
 	wasTokenRefused bool
