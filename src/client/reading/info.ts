@@ -13,7 +13,6 @@ import {
   ResourceKind,
   type ResourceReserve,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { MARKERS } from '../../protocol/schema/work-keys.js'
 
 const MODES = {
   [ClaimMode.UNSPECIFIED]: 'unknown',
@@ -89,8 +88,6 @@ export function toClaimInfo(claim: ClaimState): ClaimInfo {
 export function toNameInfo(state: NameState): NameInfo {
   return {
     ...state,
-    // A 0.10.0 node sends only the marker, so derive `unknownKey` from it.
-    ...(state.storedResult?.data === MARKERS.unknown && { unknownKey: state.name }),
     holders: state.holders.map(toClaimInfo),
     waiters: state.waiters.map(toClaimInfo),
     members: state.members.map(toClaimInfo),

@@ -11,7 +11,6 @@ export class OwedCooldowns {
   readonly #clock: Clock
   #owed: Set<Promise<unknown>> | undefined
   #ending: AbortController | undefined
-  #keptCount = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -20,11 +19,6 @@ export class OwedCooldowns {
   /** Resolves when the owed cooldowns have settled or the session is over. Undefined if none is owed. */
   get settled(): Promise<unknown> | undefined {
     return this.#owed?.size ? Promise.allSettled(this.#owed) : undefined
-  }
-
-  /** True while a claim stays held because its cooldown was refused. */
-  get isKeeping(): boolean {
-    return this.#keptCount > 0
   }
 
   get isStopped(): boolean {
@@ -47,9 +41,7 @@ export class OwedCooldowns {
   }
 
   async keep(cooldownMs: number): Promise<void> {
-    this.#keptCount++
     await pause(this.#clock, cooldownMs, this.#ending?.signal)
-    this.#keptCount--
   }
 
   stop(): void {
