@@ -18,6 +18,7 @@ from test_stuck import HOUR, age, state_of, until
 
 import lockkeeper
 from lockkeeper import _atomic, _django, _snapshots, guard
+from lockkeeper import _wire_pb2 as wire
 
 
 @pytest.fixture(autouse=True)
@@ -164,6 +165,11 @@ def test_one_of_two_transactions_that_keep_locks_in_opposite_order_is_refused(ke
     with lockkeeper.connect(connect_timeout=30) as other, ThreadPoolExecutor(2) as pool:
         ends = [pool.submit(in_thread, transfer, *each) for each in [(keeper, "a", "b"), (other, "b", "a")]]
         assert sorted(each.result() for each in ends) == ["DEADLOCK", "done"]
+
+
+def test_a_further_step_of_a_lock_waits_only_for_the_rest_of_its_timeout():
+    step = _atomic._for(wire.AcquireRequest(wait_ms=1000), ["a"], began=_atomic.now() - 0.5)
+    assert 0 < step.wait_ms <= 500
 
 
 def test_a_wait_ends_if_the_transaction_may_hold_a_row(keeper, name, monkeypatch):

@@ -212,7 +212,7 @@ def _for(request: wire.AcquireRequest, names: list[str] | tuple[str, ...], began
     step = copy.copy(request)
     step.names[:] = names
     if step.wait_ms:
-        step.wait_ms = max(1, step.wait_ms - int(now() - began) * 1000)
+        step.wait_ms = max(1, step.wait_ms - int((now() - began) * 1000))
     return step
 
 
