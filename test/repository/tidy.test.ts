@@ -4,7 +4,7 @@ import { generatedPages } from '../../scripts/build/pages/pages.js'
 import { brokenLinks } from '../../scripts/publishing/site/links.js'
 import { RefusalCode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { SHORTCUTS } from './tidy/banned.js'
-import { bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
+import { bannedText, longComments, repeatedTypes, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
 import { datedPages, missingPages } from './tidy/manual.js'
@@ -22,6 +22,8 @@ describe('tidy', () => {
   it('each layer imports only what it may', () => none(forbiddenImports(sources)))
 
   it('no shortcuts are left, and the cores are deterministic', () => none(bannedText(files, SHORTCUTS)))
+
+  it('comments are no wider than the code', () => none(longComments(files)))
 
   it('each type name is declared once', () => none(repeatedTypes(sources)))
 

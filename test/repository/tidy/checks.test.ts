@@ -7,7 +7,7 @@ import { describe, it } from 'node:test'
 import { brokenLinks } from '../../../scripts/publishing/site/links.js'
 import { needs } from '../../support/needs.js'
 import { SHORTCUTS } from './banned.js'
-import { bannedText, repeatedTypes, untestedFaults } from './checks.js'
+import { bannedText, longComments, repeatedTypes, untestedFaults } from './checks.js'
 import { pathsIn, type TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { datedPages, missingPages } from './manual.js'
@@ -31,6 +31,23 @@ it('the checks skip what git ignores', { skip: needs('git') }, (t) => {
 })
 
 describe('the checks find', () => {
+  it('comments that are wider than the code of their language, but no table', () => {
+    const words = 'word '.repeat(21)
+    const files = plant({
+      'raft/a.ts': `// ${words}\n/** ${words} */\n * ${words} too\nconst a = 1 // ${words}\n * | ${words} | a |`,
+      'clients/go/a.go': `// ${words} too\n\t\t\t\t// ${words}`,
+      'clients/java/client/A.java': `// ${words}`,
+      'src/machine/generated.ts': `// ${words} too`,
+    })
+    assert.deepEqual(places(longComments(files)), [
+      'raft/a.ts:2',
+      'raft/a.ts:3',
+      'raft/a.ts:4',
+      'clients/go/a.go:2',
+      'clients/java/client/A.java:1',
+    ])
+  })
+
   it('imports from below, from another layer, and of values where only types are allowed', () => {
     const files = plant({
       'raft/node.ts': `import { x } from '../src/machine/machine.js'`,

@@ -42,3 +42,30 @@ export function untestedFaults(files: readonly TextFile[]): string[] {
     .filter((fault) => !tested.has(fault))
     .map((fault) => `no test is named after fault ${fault}; write one, and put (fault ${fault}) in its title`)
 }
+
+/** The formatter wraps code at this width, but leaves comments alone. Ruff checks those of Python. */
+const WIDTHS: Readonly<Record<string, number>> = {
+  ts: 110,
+  tsx: 110,
+  css: 110,
+  proto: 120,
+  go: 120,
+  java: 100,
+}
+const WRAPPED = /^(raft|src|clients\/(go|java\/(client|spring)))\//
+const GENERATED = /generated\.|\/wire\/.*\.(ts|go)$|\/v1\/lockkeeper\.ts$/i
+/** A table, a diagram or a directive loses its meaning if it is wrapped. */
+const UNWRAPPABLE = /^\s*(\/\/|\*) +(\||biome-ignore |\S.* {3})/
+
+export function longComments(files: readonly TextFile[]): string[] {
+  return files.flatMap(({ path, text }) => {
+    const width = WIDTHS[path.split('.').at(-1)!]
+    if (width === undefined || !WRAPPED.test(path) || GENERATED.test(path)) return []
+    return text.split('\n').flatMap((line, k) => {
+      const isLong = line.replaceAll('\t', '    ').length > width && /(^|\s)(\/\/|\/\*+) |^\s*\* /.test(line)
+      return isLong && !UNWRAPPABLE.test(line)
+        ? `${path}:${k + 1} has a long comment; wrap it at ${width} columns`
+        : []
+    })
+  })
+}
