@@ -123,8 +123,7 @@ export class Node {
     const laggingClock = new LaggingClockLog(logger, clock)
     const garbage = new CatchUpGarbage(replica, heap)
     return {
-      // Replies are delivered before events, because the request of a queued claim must be listening before
-      // that claim is decided.
+      // Replies come before events, so that the request of a queued claim listens before it is decided.
       onApplied: (applied) => {
         steadySessions.onApplied(applied)
         proposals.onApplied(applied)

@@ -5,14 +5,14 @@ import { isTexts, readList } from '../../protocol/schema/readers.js'
 import { checkData, checkEach, checkInteger, checkText, checkTexts } from './fields.js'
 import { hashAbsent, hashNumber, hashText, hashTexts } from './hashing.js'
 
-/** The identity of a client, as its credential says. */
+/** A client's identity, taken from its credential. */
 export interface Principal {
-  /** '' for a client without a credential. */
+  /** The user's name, or '' without a credential. */
   readonly name: string
   readonly roles: readonly string[]
 }
 
-/** Names a session, and proves that the client has opened it. */
+/** Identifies a session, and proves that the client opened it. */
 export interface SessionAndKey {
   readonly session: number
   /** Chosen at random by the client that opened the session. */
@@ -23,23 +23,20 @@ export interface SessionAndKey {
 export interface PolicyRule {
   readonly effect: 'allow' | 'deny'
   readonly verb: 'acquire' | 'read' | 'watch' | 'release-others' | 'force' | 'admin' | 'backup' | 'members'
-  /** '' for all names, and for what concerns no name. */
+  /** An empty prefix covers all names, and actions without a name. */
   readonly prefix: string
 }
 
-/** How much one user may use. 0: as much as the cluster allows. */
+/** The limits for one user. A field that is 0 leaves only the cluster's limit. */
 export interface UserQuota {
   readonly sessions: number
-  /**
-   * Of its claims, held and waiting, each counted once for each claim; and the cooldowns and stored results that
-   * they have left.
-   */
+  /** The names across the user's held and waiting claims, plus the cooldowns and results they left. */
   readonly names: number
-  /** Claims that wait. */
+  /** The number of waiting claims. */
   readonly waiters: number
-  /** On one node. */
+  /** The number of watches on each node. */
   readonly watches: number
-  /** On one node. Renewals and releases are not counted. */
+  /** The rate on each node. Renewals and releases are not counted. */
   readonly requestsPerSecond: number
 }
 
@@ -55,16 +52,16 @@ export interface PolicyUser {
   readonly roles: readonly string[]
 }
 
-/** A static token, with which a client is this user. */
+/** A static token that authenticates its bearer as this user. */
 export interface PolicyToken {
-  /** SHA-256, as hex: the cluster does not know the token itself. */
+  /** The token's SHA-256, as hex. The token itself is not stored. */
   readonly hash: string
   readonly user: string
 }
 
 /** What each client may do. */
 export interface Policy {
-  /** Otherwise everybody may do everything. */
+  /** If false, everybody may do everything. */
   readonly isEnabled: boolean
   readonly roles: readonly PolicyRole[]
   readonly users: readonly PolicyUser[]
@@ -82,17 +79,17 @@ export interface RenewedSession {
   readonly key: number
 }
 
-/** The leader has found that something is to be done for a schedule. */
+/** The work that the leader has found to be due for one schedule. */
 export interface ScheduleAdvance {
   readonly name: string
-  /** The latest time of its cron expressions that has come; 0: none. */
+  /** The latest due time of the schedule's cron expressions, or 0 if none is due. */
   readonly dueMs: number
-  /** The keys of the expressions that name this time: see `timeKeyOf`. */
+  /** The keys of the expressions that match `dueMs`: see `timeKeyOf`. */
   readonly times: readonly string[]
-  /** The first of the earlier times that have come since the last due time; 0: none. */
+  /** The first time that was missed between the previous due time and `dueMs`, or 0. */
   readonly firstMissedMs: number
   readonly lastMissedMs: number
-  /** Three of its periods have passed without a host. */
+  /** True if three of the schedule's periods have passed without a host. */
   readonly isAbandoned: boolean
 }
 
@@ -102,39 +99,35 @@ export interface OverdueSession {
 }
 
 /**
- * A request is known by (session, slot, seq). A session has many slots. In each, requests are numbered upwards,
- * and one is in progress at a time. The newest reply of a slot is remembered until the next request uses the
- * slot, which says that the reply has arrived: exactly once, with memory bounded by the number of slots (NFSv4.1
- * sessions, RFC 8881 §2.10.6). An acquire is in progress until it is decided: a higher seq in a slot whose
- * acquire waits is INVALID, has no effect, and stays so when it is repeated. So is another request with the
- * numbers of the newest.
+ * A request is identified by (session, slot, seq). Each slot has one request in progress at a time, with
+ * increasing seqs. A slot stores its last reply until its next request acknowledges that reply. This gives
+ * exactly-once execution with memory bounded by the number of slots, as in NFSv4.1 (RFC 8881 §2.10.6). While an
+ * acquire waits, a higher seq in its slot is refused with INVALID, and stays refused if it is repeated. A
+ * different request that reuses the last seq of a slot is INVALID too.
  */
 export interface RequestId extends SessionAndKey {
   readonly slot: number
   readonly seq: number
 }
 
-/** One holder: a lock, a leader, a writer. */
+/** A claim with a single holder, such as a lock, a leader or a writer. */
 export interface ExclusiveMode {
   readonly kind: 'exclusive'
 }
 
-/** Any number of shared holders: readers. */
+/** A claim that any number of readers can hold together. */
 export interface SharedMode {
   readonly kind: 'shared'
 }
 
-/** As many holders as the semaphore has permits, which are numbered from 0 to `capacity` - 1. One name. */
+/** A claim on permits of one semaphore. The permits are numbered from 0 to `capacity` - 1. */
 export interface PermitsMode {
   readonly kind: 'permits'
   readonly permits: number
   readonly capacity: number
 }
 
-/**
- * A member of a group: granted at once, and compatible with every other claim. A group is ordered by token. One
- * name.
- */
+/** Joins one group, which is ordered by token. The claim is granted at once, and blocks no other. */
 export interface MemberMode {
   readonly kind: 'member'
 }
@@ -142,58 +135,52 @@ export interface MemberMode {
 /** How a claim shares its names with others. */
 export type Mode = ExclusiveMode | SharedMode | PermitsMode | MemberMode
 
-/** What most claims do not need. */
+/** The rarely used options of an acquire. */
 export interface AcquireOptions {
-  /**
-   * The task of this session that the claim is for; '' if it has none. An acquire that would make its task wait for
-   * itself is refused with DEADLOCK.
-   */
+  /** The task that makes the claim, or ''. A task that would wait for itself is refused with DEADLOCK. */
   readonly owner: string
-  /** If the owner holds these names already, in this mode or exclusively, that claim is held once more. */
+  /** If the owner already holds these names, in this mode or exclusively, it reenters that claim. */
   readonly reentrant: boolean
   /** Claims with a greater priority are granted first. */
   readonly priority: number
   /** Takes the names from their holders, who are notified. Exclusive claims only. */
   readonly steal: boolean
-  /** The token of a shared claim of this session on the same names, which this exclusive claim replaces; 0: none. */
+  /** The token of this session's shared claim on the same names that is to be upgraded, or 0. */
   readonly upgradeToken: number
-  /** If this holder is lost, its names are in cooldown for this long: time for its work in progress to end. */
+  /** If this holder is lost, its names cool down for this long, so that its work can finish. */
   readonly lockDelayMs: number
-  /** However early it is released, its names are in cooldown until it would have been held for this long. */
+  /** If the claim is released early, its names cool down until this long after the grant. */
   readonly minHoldMs: number
-  /** Identifies work that is done once. Undefined: the claim is not for such work. */
+  /** Identifies work that is done once. It is undefined for other claims. */
   readonly fingerprint: string | undefined
-  /** The span that the claim belongs to, for those who wait for it. */
+  /** The claim's trace span, which is shown to waiters. */
   readonly traceParent: string
 }
 
 /** One attempt at work that is done once. */
 export interface WorkRun {
-  /** Drawn at random by the client. No view shows it. */
+  /** A random id that the client draws. Reads never reveal it. */
   readonly run: number
-  /** How long its outcome is kept. */
+  /** How long the outcome is kept. */
   readonly ttlMs: number
-  /** For operators, if its outcome is unknown. */
+  /** Shown to operators if the outcome is unknown. */
   readonly description: string
-  /** If its claim ends without an outcome, the key is free instead of unknown. */
+  /** If true, a claim that ends without an outcome leaves the key free, not unknown. */
   readonly repeatable: boolean
 }
 
-/**
- * A host offers to run a scheduled job. Without `cron` and `everyMs`, it has its own scheduler, and wants to
- * begin now.
- */
+/** A host's offer to run a job. Without `cron` and `everyMs`, it asks to run the job right now. */
 export interface Offer {
-  /** Drawn at random by the client. No view shows it. */
+  /** A random id that the client draws. Reads never reveal it. */
   readonly run: number
-  /** The machine never reads it, because nodes may have different tables of zones. */
+  /** The machine never evaluates the expression, because nodes' time zone data may differ. */
   readonly cron: string
   readonly timeZone: string
   readonly everyMs: number
   readonly atLeastMs: number
-  /** A run that cannot begin at its time waits, and is not skipped. */
+  /** If true, a run that cannot begin on time waits instead of being skipped. */
   readonly queues: boolean
-  /** If its run is interrupted, it is pending again. */
+  /** If true, an interrupted run becomes pending again. */
   readonly repeatable: boolean
 }
 
@@ -206,37 +193,31 @@ export interface WorkResult {
 /** What a swap expects of one key, and does to it. */
 export interface KeyStep {
   readonly name: string
-  /** '': the raw key, which is the whole name. Otherwise a queue key. */
+  /** A queue key, or '' for the raw key, which is the whole name. */
   readonly key: string
   /**
-   * The mod revision that the key must have. 0: it is absent, and the name of a raw key is free. 1: the name of a
-   * raw key is in use in another way.
+   * The expected mod revision. 0 means that the key is absent, which for a raw key requires a free name. 1 means
+   * that a raw key's name is in use in another way.
    */
   readonly seen: number
-  /**
-   * `succeed` is a put with a new claim, and so a new token. So is a put that changes the lease or the user of a
-   * key.
-   */
+  /** `succeed` is a put that issues a new token, as does any put that changes a key's lease or user. */
   readonly action: 'compare' | 'remove' | 'put' | 'succeed'
-  /** The data of the claim. Undefined: it stays. */
+  /** The new value, or undefined to keep the current one. */
   readonly value: string | undefined
-  /** The value is base64. */
+  /** True if the value is encoded as base64. */
   readonly isBinary: boolean
-  /** The id of the lease that the key ends with; '': none. */
+  /** The id of the lease that the key ends with, or '' for none. */
   readonly lease: string
-  /** The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays. */
+  /** The TTL, or 0 for no expiry. If neither this nor `lease` is set, the key keeps its lifetime. */
   readonly ttlMs: number | undefined
 }
 
-/** Is above the feature level of the cluster, or can not be read. All nodes refuse it alike. */
+/** A command that is unreadable, or above the cluster's feature level. Every node refuses it. */
 export interface Unknown {
   readonly op: 'unknown'
 }
 
-/**
- * Opens a session. Repeated with the same key while that session lives, it renews it, and id, TTL and label stay
- * as they were.
- */
+/** Opens a session. If a live session has this key, it is renewed, and keeps its id, TTL and label. */
 export interface OpenSession {
   readonly op: 'openSession'
   readonly key: number
@@ -245,100 +226,88 @@ export interface OpenSession {
   readonly principal: Principal
 }
 
-/**
- * Renews a session: its TTL starts again at the `at` of the entry. At its deadline, to the millisecond, it is too
- * late.
- */
+/** Restarts a session's TTL at the entry's time. A renewal exactly at the deadline is too late. */
 export interface KeepAlive extends SessionAndKey {
   readonly op: 'keepAlive'
 }
 
-/** Ends a session and everything it holds or waits for. Repeated: SESSION_EXPIRED. */
+/** Ends a session and all its claims. A repeated command gets SESSION_EXPIRED. */
 export interface CloseSession extends SessionAndKey {
   readonly op: 'closeSession'
 }
 
-/** Where a node of the cluster is reached. */
+/** Records a member's addresses. */
 export interface SetMemberAddresses {
   readonly op: 'setMemberAddresses'
   readonly node: number
-  /** 'host:port' for the other nodes. */
+  /** The host:port for other nodes. */
   readonly peer: string
-  /** 'host:port' for clients. */
+  /** The host:port for clients. */
   readonly client: string
 }
 
-/** The node is no longer a member. */
+/** Records that a node has left the cluster. */
 export interface ForgetMember {
   readonly op: 'forgetMember'
   readonly node: number
 }
 
-/** All members know this feature level. It never falls again. */
+/** Raises the feature level to one that all members support. The level never decreases. */
 export interface RaiseFeatureLevel {
   readonly op: 'raiseFeatureLevel'
   readonly level: number
 }
 
-/** Which disk a node is on, once. A node that comes back with its id and another disk is not the member it was. */
+/** Records a node's disk, once. A node that returns with another disk is not the same member. */
 export interface RegisterDisk {
   readonly op: 'registerDisk'
   readonly node: number
-  /** Drawn at random when the data directory was made. */
+  /** A random id, drawn when the data directory was created. */
   readonly disk: number
 }
 
 /** The first command of a cluster: see `founding.ts`. */
 export interface FoundCluster {
   readonly op: 'foundCluster'
-  /** Drawn at random. */
+  /** A random number. */
   readonly foundingId: number
-  /** By the wall clock of the leader. */
+  /** The leader's wall-clock time. */
   readonly wallMs: number
-  /** From level 6 on, a new cluster begins as a restored one does. */
+  /** From level 6, takes the first token from `wallMs`, as after a restore. */
   readonly tokensFromClock: boolean
 }
 
-/** Replaces the access policy. Repeated: accepted, and without effect. */
+/** Replaces the access policy. A repeated command is accepted, and has no effect. */
 export interface SetAccessPolicy {
   readonly op: 'setAccessPolicy'
-  /** Of the policy that it replaces: another change meanwhile is not undone. */
+  /** The revision of the policy to replace, so that a concurrent change is not lost. */
   readonly ifRevision: number
   readonly policy: Policy
   readonly resultLimits: readonly ResultLimit[] | undefined
   readonly by: Principal
 }
 
-/**
- * An administrator lets a session expire now. The reply counts the sessions that it has ended: 0 if it is
- * repeated.
- */
+/** Expires a session for an administrator. The reply's count is 1, or 0 if it had already ended. */
 export interface EndSession {
   readonly op: 'endSession'
   readonly id: number
   readonly by: Principal
 }
 
-/**
- * An administrator sets the quota of stored results. What is stored or reserved stays, even if it exceeds the
- * quota.
- */
+/** Sets the quota of stored results. Existing results and reservations stay, even above the quota. */
 export interface SetResultQuota {
   readonly op: 'setResultQuota'
   readonly quotaBytes: number
   readonly by: Principal
 }
 
-/** Renews each of these sessions as `keepAlive` does. One that is refused does not affect the others. */
+/** Renews each session as `keepAlive` does. A refused renewal does not affect the other sessions. */
 export interface KeepAliveSessions {
   readonly op: 'keepAliveSessions'
   readonly sessions: readonly RenewedSession[]
 }
 
-/**
- * Opens the session in which a node numbers the swaps of one principal. It holds nothing. Repeated with the same
- * key while it lives, it returns the same session.
- */
+/** Opens a session that holds nothing, and numbers one principal's swaps. It is idempotent by key. */
 export interface OpenAdapter {
   readonly op: 'openAdapter'
   readonly key: number
@@ -346,10 +315,7 @@ export interface OpenAdapter {
   readonly principal: Principal
 }
 
-/**
- * Opens a session that holds nothing, and makes interventions in slot 0. Repeated with the same key while it
- * lives, it returns the same session.
- */
+/** Opens a session that holds nothing, and makes interventions in slot 0. It is idempotent by key. */
 export interface OpenOperator {
   readonly op: 'openOperator'
   readonly key: number
@@ -357,7 +323,7 @@ export interface OpenOperator {
   readonly principal: Principal
 }
 
-/** Adds a revocation, or removes it. Repeated: accepted, and without effect. */
+/** Adds or removes a revocation. A repeated command is accepted, and has no effect. */
 export interface RevokeCertificates {
   readonly op: 'revokeCertificates'
   /** The revision of the revocations, so that a late copy does not undo a later change. */
@@ -365,30 +331,27 @@ export interface RevokeCertificates {
   readonly selector: string
   readonly note: string
   readonly undo: boolean
-  /** The selectors of the key and the name in the certificate of the caller. */
+  /** The selectors of the caller's own certificate, which it may not revoke. */
   readonly shown: readonly string[]
   readonly by: Principal
 }
 
-/** The leader sets the wall clock, and lets these schedules do what is due by then. */
+/** Sets the wall clock to the leader's time, and carries out what is due in these schedules. */
 export interface AdvanceSchedules {
   readonly op: 'advanceSchedules'
   readonly wallMs: number
   readonly schedules: readonly ScheduleAdvance[]
-  /** The true time may be this much later: see `Moment`. */
+  /** The true time may be this much later than `wallMs`. */
   readonly doubtMs: number
 }
 
-/**
- * The leader lets each of these steady sessions expire one TTL after the cluster time at which it last heard from
- * it.
- */
+/** Makes each of these steady sessions expire one TTL after the leader last heard from it. */
 export interface SetDeadlines {
   readonly op: 'setDeadlines'
   readonly sessions: readonly OverdueSession[]
 }
 
-/** Deletes the records of those keys that are done. The reply counts them: 0 if it is repeated. */
+/** Deletes the results of the listed keys whose work is done. The reply counts the deleted keys. */
 export interface ForgetResults {
   readonly op: 'forgetResults'
   readonly keys: readonly string[]
@@ -400,16 +363,16 @@ export interface ForgetResults {
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
-  /** The claim is granted in all of them at once, or in none. */
+  /** The names, which are granted all at once or not at all. */
   readonly names: readonly string[]
   /** How long to wait in the queue. 0: not at all; undefined: as long as the session lives. */
   readonly waitMs: number | undefined
-  /** For people who look at the queue. */
+  /** Describes the claim to operators. */
   readonly label: string
-  /** For programs that look at the queue: the value of a leader, the address of a group member. */
+  /** Data for other clients, such as a leader's value or a group member's address. */
   readonly data: string
   readonly mode: Mode
-  /** It needs a fingerprint, which may be empty. */
+  /** Work that is done once. It needs a fingerprint, which may be empty. */
   readonly work: WorkRun | undefined
   readonly offer: Offer | undefined
   readonly options: AcquireOptions
@@ -423,14 +386,14 @@ export interface Release extends RequestId {
   readonly successor: number
   /** Nobody is granted the names for this long from now. */
   readonly cooldownMs: number
-  /** Undefined: none is stored. */
+  /** The result to store, if any. */
   readonly result: WorkResult | undefined
-  /** The node is short of memory, so a long result is stored as `(done)`. */
+  /** If memory is low, this stores a long result as `(done)`. */
   readonly dropsResult: boolean
 }
 
 /**
- * Cancels the acquire with these numbers: one that waits leaves the queue, one that was granted is released, and
+ * Cancels the acquire with this slot and seq. A waiting acquire leaves the queue, a granted one is released, and
  * one that arrives later is refused with CANCELLED. Has no effect if the slot has moved on to a higher seq, if
  * the acquire was refused, or if the request was not an acquire.
  */
@@ -451,23 +414,23 @@ export interface Downgrade extends RequestId {
   readonly token: number
 }
 
-/** Ends claims that are held. Their holders are notified, and the names are granted to the next in the queue. */
+/** Ends held claims. Their holders are notified, and the names go to the next waiters. */
 export interface ForceRelease extends RequestId {
   readonly op: 'forceRelease'
   readonly name: string
-  /** For people: who does this, and why. */
+  /** Tells people who does this, and why. */
   readonly note: string
-  /** Of one holder or member; 0: all holders. */
+  /** The token of one holder or member, or 0 for all holders. */
   readonly token: number
 }
 
-/** Asks holders to release. It is up to them whether they do. */
+/** Asks holders to release. They are free to ignore the request. */
 export interface RequestRelease extends RequestId {
   readonly op: 'requestRelease'
   readonly name: string
-  /** For people: who does this, and why. */
+  /** Tells people who does this, and why. */
   readonly note: string
-  /** Of one holder or member; 0: all holders. */
+  /** The token of one holder or member, or 0 for all holders. */
   readonly token: number
 }
 
@@ -475,9 +438,9 @@ export interface RequestRelease extends RequestId {
 export interface Suspend extends RequestId {
   readonly op: 'suspend'
   readonly name: string
-  /** For people: who does this, and why. */
+  /** Tells people who does this, and why. */
   readonly note: string
-  /** Undefined: until the name is resumed. */
+  /** The duration, or undefined for no limit. */
   readonly forMs: number | undefined
 }
 
@@ -485,33 +448,30 @@ export interface Suspend extends RequestId {
 export interface Resume extends RequestId {
   readonly op: 'resume'
   readonly name: string
-  /** For people: who does this, and why. */
+  /** Tells people who does this, and why. */
   readonly note: string
 }
 
-/**
- * A compare-and-swap on keys, in an adapter session: if all are as it has seen them, it performs all its writes,
- * and otherwise none.
- */
+/** A compare-and-swap in an adapter session. It performs all writes if all keys match, or else none. */
 export interface Swap extends RequestId {
   readonly op: 'swap'
   readonly steps: readonly KeyStep[]
-  /** The label of the sessions that it makes for keys without a lease, and the note of what it does by force. */
+  /** The session label for new keys without a lease. It is also the note of any intervention. */
   readonly label: string
-  /** An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on. */
+  /** After this cluster time, the command is refused with TIMEOUT, because its client may have moved on. */
   readonly notAfter: number | undefined
 }
 
 /**
- * Opens a session for keys that is found by a public id, in an adapter session. It is numbered, so that a late
- * copy can not revive a lease that has ended.
+ * Opens a lease, which is a session for keys that has a public id. The command is a numbered request of an
+ * adapter session, so that a late copy cannot revive an ended lease.
  */
 export interface GrantLease extends RequestId {
   readonly op: 'grantLease'
   readonly lease: string
   readonly ttlMs: number
   readonly label: string
-  /** An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on. */
+  /** After this cluster time, the command is refused with TIMEOUT, because its client may have moved on. */
   readonly notAfter: number | undefined
 }
 
@@ -519,7 +479,7 @@ export interface GrantLease extends RequestId {
 export interface AcquireAny extends RequestId {
   readonly op: 'acquireAny'
   readonly names: readonly string[]
-  /** The most that are granted. */
+  /** The most names to grant. */
   readonly count: number
   readonly label: string
   readonly owner: string
@@ -528,73 +488,70 @@ export interface AcquireAny extends RequestId {
   readonly traceParent: string
 }
 
-/** Sets the capacity of a semaphore, whatever its claims give. */
+/** Sets the capacity of a semaphore, overriding the capacity in its claims. */
 export interface Resize extends RequestId {
   readonly op: 'resize'
   readonly name: string
-  /** Undefined with `unset`. */
+  /** The new capacity, or undefined with `unset`. */
   readonly capacity: number | undefined
-  /** Claims give the capacity again. */
+  /** Removes the override, so that the claims determine the capacity again. */
   readonly unset: boolean
 }
 
-/**
- * Records the outcome of a run, from any session. The reply counts 1 if that outcome is recorded, and otherwise
- * 0.
- */
+/** Records the outcome of a run, from any session. The reply's count is 1 if it is recorded, else 0. */
 export interface Finish extends RequestId {
   readonly op: 'finish'
   readonly name: string
   readonly run: number
-  /** Undefined with `notDone`. */
+  /** The result, or undefined if `notDone` is set. */
   readonly result: string | undefined
-  /** The work has had no effect. */
+  /** True if the work had no effect. */
   readonly notDone: boolean
-  /** 0: as the acquire has said. */
+  /** How long the outcome is kept, or 0 for the acquire's TTL. */
   readonly ttlMs: number
-  /** It is refused with BUSY while this session is open. */
+  /** The command is refused with BUSY while this session is open. */
   readonly afterSession: number
-  /** A free key gets the result too. */
+  /** Stores the result even if the key has become free. */
   readonly repeatable: boolean
   readonly fingerprint: string
-  /** This and the next are for a scheduled run. */
+  /** `failed` and `exitCode` apply only to a scheduled run. */
   readonly failed: boolean
   readonly exitCode: number | undefined
-  /** The node is short of memory, so a long result is stored as `(done)`. */
+  /** If memory is low, this stores a long result as `(done)`. */
   readonly dropsResult: boolean
 }
 
-/** An operator records the outcome of work that is unknown. */
+/** Lets an operator record the outcome of work whose outcome is unknown. */
 export interface Settle extends RequestId {
   readonly op: 'settle'
   readonly name: string
-  /** For people: who does this, and why. */
+  /** Tells people who does this, and why. */
   readonly note: string
-  /** Undefined with `notDone`. */
+  /** The result, or undefined if `notDone` is set. */
   readonly result: string | undefined
-  /** The work has had no effect. */
+  /** True if the work had no effect. */
   readonly notDone: boolean
-  /** The token that the record must have; 0: any. */
+  /** The token that the key's record must have, or 0 for any. */
   readonly token: number
-  /** For a key without a record; 0: such a key is refused. */
+  /** The TTL to use if the key has no record. With 0, such a key is refused. */
   readonly ttlMs: number
 }
 
-/** Makes a run pending now. */
+/** Triggers a run of a schedule now. */
 export interface RunSchedule extends RequestId {
   readonly op: 'runSchedule'
   readonly name: string
-  /** The earlier time that the run is for; 0: the machine chooses. */
+  /** The past due time to run for, or 0 to let the machine choose. */
   readonly dueMs: number
 }
 
-/** Its reply counts the hosts. */
+/** Deletes the record of a schedule. The reply counts the hosts that still offer to run it. */
 export interface ForgetSchedule extends RequestId {
   readonly op: 'forgetSchedule'
   readonly name: string
 }
 
-/** Like `unknown`, but its reply is remembered. */
+/** Like `unknown`, but its slot stores the reply. */
 export interface UnknownRequest extends RequestId {
   readonly op: 'unknownRequest'
 }

@@ -29,27 +29,27 @@ import {
 } from '../commands/generated.js'
 import { isNumbers, isTexts, readList } from '../../protocol/schema/readers.js'
 
-/** All holders of a name are to lose it whose token is not greater than this one. */
+/** An eviction in progress: every holder of the name with a token up to `upTo` loses it. */
 export interface Eviction {
   readonly kind: 'steal' | 'forceRelease'
   readonly name: string
   readonly upTo: number
-  /** That does it. */
+  /** The session that requested the eviction. */
   readonly session: number
   readonly note: string
 }
 
-/** A moment by both clocks. */
+/** One instant, in both wall-clock time and cluster time. */
 export interface Moment {
   readonly wallMs: number
   readonly at: number
-  /** The true time may be this much later than `wallMs`, because the clocks had no majority. */
+  /** The true time may be this much later than `wallMs`, because no majority of clocks agreed. */
   readonly doubtMs: number
 }
 
-/** A deadline as it is recorded. */
+/** A deadline in a checkpoint. */
 export interface RecordedDeadline {
-  /** Cluster clock, milliseconds. */
+  /** The cluster time, in milliseconds. */
   readonly at: number
 }
 
@@ -58,28 +58,28 @@ export interface IndexedGrant {
   readonly token: number
 }
 
-/** What a claim has if it is a key. Its value is the data of the claim. */
+/** The extra fields of a claim that is a Redis or etcd key. The key's value is the claim's data. */
 export interface KeyFields {
-  /** See `KeyStep`, also for `isBinary`. */
+  /** The queue key, or '' for the raw key, as in `KeyStep`. */
   readonly key: string
   readonly createRevision: number
   /** The revision of the last put. */
   readonly modRevision: number
-  /** Counts the puts. */
+  /** The number of puts. */
   readonly version: number
   readonly isBinary: boolean
 }
 
-/** Where a member is reached. */
+/** A member's addresses. */
 export interface MemberAddresses {
   readonly id: number
-  /** 'host:port' for the other nodes. */
+  /** The host:port for other nodes. */
   readonly peer: string
-  /** 'host:port' for clients. */
+  /** The host:port for clients. */
   readonly client: string
 }
 
-/** Which disk a node is on. */
+/** The id of a node's disk. */
 export interface RegisteredDisk {
   readonly node: number
   readonly disk: number
@@ -89,16 +89,16 @@ export interface RegisteredDisk {
 export interface Intervention {
   readonly kind: 'steal' | 'forceRelease' | 'suspend' | 'resume' | 'settle'
   readonly name: string
-  /** Of the claim that was ended; 0: of none. */
+  /** The token of the claim that was ended, or 0 if none was. */
   readonly token: number
-  /** That did it. */
+  /** The session that intervened. */
   readonly session: number
   readonly note: string
-  /** Cluster clock. */
+  /** The cluster time of the intervention. */
   readonly at: number
 }
 
-/** See `Revocation` in the contract. */
+/** A revocation of certificates: see `Revocation` in lockkeeper.proto. */
 export interface RevokedCertificates {
   readonly selector: string
   readonly note: string
@@ -109,7 +109,7 @@ export interface OfferedTime {
   readonly cron: string
   readonly timeZone: string
   readonly everyMs: number
-  /** Earlier times are not due. */
+  /** Times before this moment never become due. */
   readonly since: Moment
 }
 
@@ -120,21 +120,21 @@ export interface CurrentPeriod {
 
 /** A run that is due, and has not begun. */
 export interface PendingRun {
-  /** 0 for a period. */
+  /** The due time, or 0 for a periodic run. */
   readonly dueMs: number
-  /** When it became due, or pending again. */
+  /** When the run became due, or became pending again. */
   readonly sinceMs: number
-  /** The keys of the times whose hosts may run it. Without any, all hosts may. */
+  /** Only hosts that offer one of these time keys may begin the run. If empty, all may. */
   readonly times: readonly string[]
-  /** It is skipped then, unless it is held up; 0: never. */
+  /** When the run is skipped as too late, unless it is held up. 0 means never. */
   readonly untilMs: number
-  /** An obstacle holds it up, whatever the policy says. */
+  /** If true, the run waits out an obstacle even if the schedule does not queue late runs. */
   readonly waits: boolean
   readonly isManual: boolean
   readonly isRepeat: boolean
-  /** A repeat waits until this cluster time for a late outcome. */
+  /** A repeated run waits until this cluster time, in case an outcome arrives late. */
   readonly notBeforeAt: number
-  /** What holds it up. */
+  /** What is holding up the run, or ''. */
   readonly obstacle:
     | ''
     | 'suspended'
@@ -154,34 +154,34 @@ export interface PendingRun {
     | 'forced'
     | 'givenBack'
   readonly heldUpSinceMs: number
-  /** This repeat waits until `atLeastMs` have passed since the lost run began. */
+  /** If true, this repeat waits until `atLeastMs` after the lost run's start. */
   readonly awaitsAtLeast: boolean
-  /** When the schedule last had a host, none of its hosts offered this time. */
+  /** True if, when the schedule last had hosts, none of them offered this time. */
   readonly wasReplaced: boolean
-  /** A late time waits until this cluster time for the run in progress to end. */
+  /** A late run waits until this cluster time for the current run to end. */
   readonly awaitsRunUntilAt: number
 }
 
-/** This offer was told to ask again, and no other is until then. */
+/** Reserves the pending run, until `untilAt`, for the offer that was told to ask again. */
 export interface RunReservation {
   readonly claim: number
   readonly untilAt: number
 }
 
-/** The run that has begun last. */
+/** The most recently started run. */
 export interface BegunRun {
-  /** 0 once it has ended. */
+  /** The id of the run's claim, or 0 once the run has ended. */
   readonly claim: number
   readonly run: number
   readonly token: number
   readonly host: string
   readonly user: string
   readonly start: Moment
-  /** The key of the time that its host offers. */
+  /** The key of the expression or period that the run's host offers. */
   readonly time: string
   readonly everyMs: number
   readonly repeatable: boolean
-  /** What it was before; undefined if its host has its own scheduler. */
+  /** The pending run that was started, unless the host schedules itself. */
   readonly pending: PendingRun | undefined
 }
 
@@ -207,10 +207,10 @@ export interface EndedRun {
     | 'forced'
     | 'givenBack'
   readonly dueMs: number
-  /** It stands for all times from then on; 0: only for `dueMs`. */
+  /** Unless this is 0, the entry covers all times from here to `dueMs`. */
   readonly firstDueMs: number
   readonly isManual: boolean
-  /** Whoever knows it can still record the outcome; 0: nobody can. */
+  /** The run id with which the outcome can still be recorded, or 0 if it cannot. */
   readonly run: number
   readonly token: number
   readonly host: string
@@ -221,7 +221,7 @@ export interface EndedRun {
   readonly exitCode: number | undefined
 }
 
-/** A report that no host has had yet. */
+/** A report that has not been delivered to any host yet. */
 export interface OwedReport {
   readonly about: 'skipped' | 'interrupted' | 'heldUp'
   readonly reason:
@@ -246,35 +246,35 @@ export interface OwedReport {
   readonly notBeforeAt: number
 }
 
-/** The counters of the machine, and what an entry has left to the next. Every checkpoint has one. */
+/** The machine's counters, and work carried over to the next entry. Every checkpoint has one. */
 export interface SummaryRecord {
   readonly kind: 'summary'
-  /** Of all records. */
+  /** The format version of all records. */
   readonly format: number
   /** The feature level. */
   readonly level: number
-  /** Cluster clock. */
+  /** The cluster time. */
   readonly at: number
   readonly digest: number
   readonly nextSession: number
   readonly nextClaim: number
   readonly nextToken: number
   readonly revision: number
-  /** See `Founding`, as for the next. */
+  /** `Founding` explains this field and `awaitedAfter`. */
   readonly foundingId: number
   readonly awaitedAfter: number
-  /** Ids of claims: see `GrantQueue`. */
+  /** The claim ids in the group that `GrantQueue` is examining. */
   readonly currentGroup: readonly number[]
-  /** Ids of claims. */
+  /** The claim ids in the group that `GrantQueue` is filling. */
   readonly newestGroup: readonly number[]
   readonly evictions: readonly Eviction[]
-  /** See `ClaimLifecycle`. */
+  /** The last name rechecked so far after a policy change. */
   readonly recheckedUpTo: string | undefined
-  /** See `ResultQuota.setting`. */
+  /** The quota that an operator has set, or 0 for the default. */
   readonly resultQuotaBytes: number
-  /** See `Deadlocks.debt`. */
+  /** The unpaid cost of past deadlock searches: see `Deadlocks.debt`. */
   readonly searchDebt: number
-  /** See `WallClock`, as for the next. */
+  /** The leader's last setting. */
   readonly wallClock: Moment | undefined
   readonly wallClockTerm: number
 }
@@ -288,13 +288,13 @@ export interface SessionRecord {
   readonly openedAt: number
   readonly expiry: RecordedDeadline
   readonly losses: readonly Notice[]
-  /** '': its end has not been reported. */
+  /** How it ended, or '' until its end is reported. */
   readonly ended: '' | 'expired' | 'closed'
-  /** See `Session`. */
+  /** The purpose: see `Session`. */
   readonly use: 'client' | 'adapter' | 'lease' | 'key' | 'operator'
-  /** Its id if it is a lease; otherwise ''. */
+  /** The lease id if the session is a lease, and otherwise ''. */
   readonly lease: string
-  /** See `Session`. */
+  /** The cluster time of a steady session's last logged renewal. */
   readonly renewedAt: number
   readonly principal: Principal
 }
@@ -333,50 +333,50 @@ export interface ClaimRecord {
   readonly options: AcquireOptions
 }
 
-/** The name is granted to nobody until then. */
+/** The name is granted to nobody until `untilAt`. */
 export interface CooldownRecord {
   readonly kind: 'cooldown'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly name: string
-  /** Cluster clock. */
+  /** The cluster time at which the record expires. */
   readonly untilAt: number
-  /** Whose claim has left it. It counts as one name in their quota. */
+  /** The user in whose quota this record counts as one name. */
   readonly user: string
-  /** A scheduled run has left it, so the next one passes it. */
+  /** True if a scheduled run caused it. It then does not block runs. */
   readonly isOfRun: boolean
 }
 
 /** An operator has closed the name: it is granted to nobody. */
 export interface SuspensionRecord {
   readonly kind: 'suspension'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly name: string
-  /** Undefined: until an operator resumes the name. */
+  /** The cluster time at which the suspension ends, if it is limited. */
   readonly untilAt: number | undefined
   readonly note: string
   /** The label of the operator's session, with its user. */
   readonly by: string
 }
 
-/** The result of work that is done once, for those who ask for the same work until then. */
+/** The result of work that is done once. Later callers get it until `untilAt`. */
 export interface StoredResultRecord {
   readonly kind: 'storedResult'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly name: string
-  /** Cluster clock. */
+  /** The cluster time at which the record expires. */
   readonly untilAt: number
-  /** Of the claim under which the work was done. */
+  /** The token of the claim that did the work. */
   readonly token: number
   readonly fingerprint: string
   readonly data: string
-  /** Whose claim has left it. It counts as one name in their quota. */
+  /** The user in whose quota this record counts as one name. */
   readonly user: string
-  /** The run that has left it; 0: none. */
+  /** The id of the run that stored the result, or 0 if there is none. */
   readonly run: number
-  /** It is kept only while the outcome is unknown. */
+  /** Describes the work. It is kept only while the outcome is unknown. */
   readonly description: string
 }
 
@@ -402,18 +402,18 @@ export interface AccessRecord {
   readonly resultLimits: readonly ResultLimit[] | undefined
 }
 
-/** See `GrantQueue`. */
+/** A full group of waiters in the `GrantQueue`. */
 export interface WaiterGroupRecord {
   readonly kind: 'waiterGroup'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly claims: readonly number[]
 }
 
-/** The semaphore was resized: it has this many permits, whatever its claims give. */
+/** The capacity of a resized semaphore, which overrides the capacity in its claims. */
 export interface CapacityRecord {
   readonly kind: 'capacity'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly name: string
   readonly permits: number
@@ -427,10 +427,10 @@ export interface RevocationsRecord {
 
 export interface ScheduleRecord {
   readonly kind: 'schedule'
-  /** From the counter of claims. */
+  /** An id from the same counter as claim ids. */
   readonly id: number
   readonly name: string
-  /** It counts as one name in the quota of the user who has offered first. */
+  /** The user who made the first offer. The schedule counts as one name in that user's quota. */
   readonly user: string
   readonly times: readonly OfferedTime[]
   readonly atLeastMs: number
@@ -440,31 +440,31 @@ export interface ScheduleRecord {
   readonly period: CurrentPeriod | undefined
   readonly pending: PendingRun | undefined
   readonly reservation: RunReservation | undefined
-  /** The next host that asks begins a run, because one has been delayed since the last start. */
+  /** If true, the next host that asks begins the run, because the start was already delayed once. */
   readonly isOpenToAll: boolean
   readonly begun: BegunRun | undefined
-  /** The newest is the last. */
+  /** The history of runs, oldest first. */
   readonly runs: readonly EndedRun[]
-  /** The newest one about each matter. */
+  /** The newest undelivered report of each kind. */
   readonly reports: readonly OwedReport[]
-  /** A report has said that `lastDueMs` lies in the future. */
+  /** True once it has been reported that `lastDueMs` lies in the future. */
   readonly isClockReported: boolean
-  /** The last run that has ended has failed or was interrupted. */
+  /** True if the last finished run failed or was interrupted. */
   readonly hasFailed: boolean
   readonly lastSuccessMs: number
-  /** The first time since the last start that should have had a run; 0: none. */
+  /** The first time since the last start at which a run was due, or 0 if there is none. */
   readonly owedSinceMs: number
-  /** When it last had a host or a run, by the cluster clock. */
+  /** The cluster time at which the schedule last had a host or a run. */
   readonly activeAt: number
-  /** The old cluster may have run the times up to this cluster time. */
+  /** The cluster time of a restore. The old cluster may have run earlier times. */
   readonly restoredAt: number | undefined
-  /** Old hosts wait for these keys of the running and the pending time: see `old-levels/old-hosts.ts`. */
+  /** Keys that keep old hosts from the running and the pending time: see `old-levels/old-hosts.ts`. */
   readonly heldKeys: readonly string[]
-  /** A late time that is pending again once the repeat of an earlier one is not. */
+  /** A late run that yielded to the repeat of an earlier run, and becomes pending again after it. */
   readonly afterRepeat: PendingRun | undefined
 }
 
-/** A part of the machine, as checkpoints have it. */
+/** One part of the machine's state, as it is stored in a checkpoint. */
 export type MachineRecord =
   | SummaryRecord
   | SessionRecord

@@ -11,8 +11,8 @@ import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
  * The messages of etcd's API that the adapter serves. Only the numbers and types of their fields are on the wire;
  * etcd-services.ts has the paths of the calls.
  *
- * A request has the fields that are served, and those that are refused because to ignore them would change its meaning.
- * Integers that a client may choose from all 64 bits are strings in TypeScript.
+ * A request has the fields that are served, and those that must be refused because ignoring them would change its
+ * meaning. Integers that a client may choose from all 64 bits are strings in TypeScript.
  */
 
 export enum EtcdSortOrder {
@@ -82,13 +82,13 @@ export interface EtcdRangeRequest {
   key: Buffer;
   rangeEnd: Buffer;
   limit: string;
-  /** Refused. */
+  /** Setting this field is refused. */
   revision: number;
   sortOrder: EtcdSortOrder;
   sortTarget: EtcdSortTarget;
   keysOnly: boolean;
   countOnly: boolean;
-  /** These three are refused. */
+  /** Setting any of the next three fields is refused. */
   minModRevision: number;
   maxModRevision: number;
   minCreateRevision: number;
@@ -118,7 +118,7 @@ export interface EtcdPutResponse {
 
 export interface EtcdDeleteRequest {
   key: Buffer;
-  /** Refused. */
+  /** Setting this field is refused. */
   rangeEnd: Buffer;
   prevKv: boolean;
 }
@@ -154,7 +154,7 @@ export interface EtcdCompare {
   modRevision: number;
   value: Buffer;
   lease: string;
-  /** Refused. */
+  /** Setting this field is refused. */
   rangeEnd: Buffer;
 }
 
@@ -214,7 +214,7 @@ export interface EtcdGrantRequest {
 /** The request of LeaseRevoke, LeaseKeepAlive and LeaseTimeToLive. */
 export interface EtcdLeaseRequest {
   id: string;
-  /** Only in LeaseTimeToLive. */
+  /** Only LeaseTimeToLive uses this field. */
   keys: boolean;
 }
 
@@ -237,7 +237,7 @@ export interface EtcdTimeToLiveResponse {
 export interface EtcdContendRequest {
   name: Buffer;
   lease: string;
-  /** Only in Campaign. */
+  /** Only Campaign uses this field. */
   value: Buffer;
 }
 
@@ -267,7 +267,7 @@ export interface EtcdProclaimRequest {
   leader:
     | EtcdLeaderKey
     | undefined;
-  /** Only in Proclaim. */
+  /** Only Proclaim uses this field. */
   value: Buffer;
 }
 
@@ -317,7 +317,7 @@ export interface EtcdStatusResponse {
   isLearner: boolean;
   storageVersion: string;
   dbSizeQuota: number;
-  /** It is present and empty: no downgrade is in progress. */
+  /** Always empty: no downgrade is in progress. */
   downgradeInfo: EtcdEmpty | undefined;
 }
 

@@ -26,44 +26,44 @@ export enum NoticeKind {
 }
 
 /**
- * How a claim shares its names. A name is used in one way at a time: as a lock (EXCLUSIVE and SHARED), as a semaphore of one
- * capacity, or for work that is done once. Otherwise the request is refused with CONFLICT. MEMBER can be added to any of them.
- * A field that belongs to another mode must be zero or empty. Otherwise the request is refused with INVALID.
+ * How a claim shares its names. A name has one use at a time: a lock (EXCLUSIVE and SHARED), a semaphore of one
+ * capacity, or work that is done once. Other uses are refused with CONFLICT, except MEMBER. Setting a field that
+ * belongs to another mode is refused with INVALID.
  */
 export enum ClaimMode {
-  /** UNSPECIFIED - In a request: EXCLUSIVE. */
+  /** UNSPECIFIED - A request treats this as EXCLUSIVE. */
   UNSPECIFIED = 0,
-  /** EXCLUSIVE - One holder. */
+  /** EXCLUSIVE - A lock with one holder. */
   EXCLUSIVE = 1,
-  /** SHARED - Any number of shared holders. */
+  /** SHARED - A lock with any number of shared holders. */
   SHARED = 2,
-  /** PERMITS - As many holders as there are permits. One name only. */
+  /** PERMITS - A semaphore, with as many holders as its permits allow. One name only. */
   PERMITS = 3,
-  /** MEMBER - Granted at once, and blocks no other claim: a member of a group, which is ordered by token. One name only. */
+  /** MEMBER - Joins a group, which is ordered by token. Granted at once, and blocks no other claim. One name only. */
   MEMBER = 4,
-  /** ONCE - How ClaimState shows a claim of WORK. A request in this mode is refused with INVALID. */
+  /** ONCE - ClaimState reports WORK claims as this mode. In a request, it is refused with INVALID. */
   ONCE = 5,
   /**
-   * WORK - One holder, who does the work and records its outcome with Finish. The others are given that result, or `(unknown)` if the claim ends
-   * without one. One name only. A new key is refused with INVALID if it certainly has no id.
+   * WORK - One holder does the work and records its outcome with Finish. Other callers get that result, or `(unknown)` if the
+   * claim ends without one. One name only. A new key that clearly lacks an id is refused with INVALID.
    */
   WORK = 6,
   /**
-   * SCHEDULE - An offer to run a scheduled job, which waits apart from the queue of the name. The response has a token, `ask_again` or a `report`.
-   * With a token, the run has begun and holds the name as an exclusive lock: do the work, and send Finish. Then offer again, with a new
-   * `run`. One name only, and of the other fields only `label`, `data`, `trace_parent`, `run`, `repeatable` and `schedule`. It is refused
-   * with BUSY until a new leader has logged the wall clock. Needs feature level 8.
+   * SCHEDULE - An offer to run a scheduled job. It waits outside the name's queue. The response has a token, `ask_again` or a
+   * `report`. With a token, the run has begun and holds the name exclusively: do the work, send Finish, and offer again
+   * with a new `run`. It takes one name, and only `label`, `data`, `trace_parent`, `run`, `repeatable` and `schedule`.
+   * Refused with BUSY until a new leader has logged the wall clock. Needs feature level 8.
    */
   SCHEDULE = 7,
 }
 
 export enum ScheduleReportKind {
   UNSPECIFIED = 0,
-  /** SKIPPED - The run has not begun, and will not. */
+  /** SKIPPED - The run will never begin. */
   SKIPPED = 1,
   /** INTERRUPTED - The run has begun, and its outcome is unknown. */
   INTERRUPTED = 2,
-  /** HELD_UP - The run has not begun, and still waits. */
+  /** HELD_UP - The run is still waiting to begin. */
   HELD_UP = 3,
 }
 
@@ -79,17 +79,17 @@ export enum RefusalCode {
   TIMEOUT = 1,
   /** CANCELLED - The Acquire was cancelled by its own session. */
   CANCELLED = 2,
-  /** NOT_HELD - There is no such claim, or not any more. The message says why, as far as the cluster remembers. */
+  /** NOT_HELD - The claim does not exist, or has ended. The message says why, if known. */
   NOT_HELD = 3,
   /** SESSION_EXPIRED - The session has expired or was closed. Everything it held is released. */
   SESSION_EXPIRED = 4,
   /** SESSION_UNKNOWN - There was never a session with this id. */
   SESSION_UNKNOWN = 5,
-  /** SESSION_FOREIGN - The key is not the key of this session. */
+  /** SESSION_FOREIGN - The session key is wrong. */
   SESSION_FOREIGN = 6,
-  /** STALE_REQUEST - The slot has moved on to later requests. */
+  /** STALE_REQUEST - The slot has already been used for a request with a higher seq. */
   STALE_REQUEST = 7,
-  /** LIMIT - The cluster keeps no more of this. */
+  /** LIMIT - A limit or quota was reached. */
   LIMIT = 8,
   INVALID = 9,
   /** UNSUPPORTED - This version does not know the request. */
@@ -101,7 +101,7 @@ export enum RefusalCode {
   INTERNAL = 13,
   /** STOPPING - The node is stopping. */
   STOPPING = 14,
-  /** BUSY - Not now. The message says why: load, low disk space or memory, or another change in progress. */
+  /** BUSY - A temporary refusal. The message says why: load, low disk space or memory, or another change in progress. */
   BUSY = 15,
   /** NOT_LEADER - This call needs the leader, and did not reach it. */
   NOT_LEADER = 16,
@@ -109,7 +109,7 @@ export enum RefusalCode {
   NOT_READY = 17,
   /** CONFLICT - The name is suspended, or used in another way: see ClaimMode. */
   CONFLICT = 18,
-  /** DEADLOCK - The owner would wait for itself. The message says through whom. */
+  /** DEADLOCK - The owner would wait for itself. The message describes the cycle. */
   DEADLOCK = 19,
   /** UNAUTHENTICATED - The token is invalid, expired or unknown, or the client has shown no credential. */
   UNAUTHENTICATED = 20,
@@ -118,7 +118,7 @@ export enum RefusalCode {
 }
 
 export enum HiddenNames {
-  /** UNSPECIFIED - None. */
+  /** UNSPECIFIED - No names are hidden. */
   UNSPECIFIED = 0,
   SOME = 1,
   ALL = 2,
@@ -126,23 +126,23 @@ export enum HiddenNames {
 
 export enum ClaimRole {
   UNSPECIFIED = 0,
-  /** HOLDER - By token. */
+  /** HOLDER - Holders are listed by token. */
   HOLDER = 1,
-  /** WAITER - The next first. */
+  /** WAITER - Waiters are listed in queue order. */
   WAITER = 2,
-  /** MEMBER - By token. */
+  /** MEMBER - Members are listed by token. */
   MEMBER = 3,
 }
 
-/** What matters most about a schedule. It has the first of these that applies. */
+/** A summary of a schedule's state: the first value that applies. */
 export enum ScheduleCondition {
   UNSPECIFIED = 0,
   /** CLOCK_SET_BACK - The last due time lies in the future, and nothing runs until then. */
   CLOCK_SET_BACK = 1,
   PAUSED = 2,
   /**
-   * HANGING - The first time after the start of the run in progress has passed by a minute, and the run has taken twice as long as the longest
-   * success in `runs`. This never applies to hosts with their own scheduler.
+   * HANGING - The current run has overrun the next due time by a minute, and has taken twice as long as the longest success in
+   * `runs`. This never applies to hosts with their own scheduler.
    */
   HANGING = 3,
   RUNNING = 4,
@@ -156,11 +156,11 @@ export enum ScheduleCondition {
 }
 
 export enum RunOutcome {
-  /** UNSPECIFIED - It is in progress. */
+  /** UNSPECIFIED - The run is in progress. */
   UNSPECIFIED = 0,
   SUCCEEDED = 1,
   FAILED = 2,
-  /** INTERRUPTED - It has begun, and its host has not said how it ended. */
+  /** INTERRUPTED - The run began, but its host reported no outcome. */
   INTERRUPTED = 3,
   SKIPPED = 4,
 }
@@ -176,31 +176,31 @@ export enum InterventionKind {
 
 export enum ChangeKind {
   UNSPECIFIED = 0,
-  /** QUEUED - The claim waits from now on. */
+  /** QUEUED - The claim has begun to wait. */
   QUEUED = 1,
-  /** GRANTED - The claim was granted; a member has joined. */
+  /** GRANTED - The claim was granted, or a member has joined. */
   GRANTED = 2,
-  /** UPDATED - The claim has other data or another mode. */
+  /** UPDATED - The claim's data or mode changed. */
   UPDATED = 3,
-  /** LEFT - The claim has left the name, whether it held it or waited. */
+  /** LEFT - The claim, held or waiting, has left the name. */
   LEFT = 4,
 }
 
 export enum LeaveReason {
   UNSPECIFIED = 0,
   RELEASED = 1,
-  /** EXPIRED - Its session expired. */
+  /** EXPIRED - The claim's session expired. */
   EXPIRED = 2,
-  /** CLOSED - Its session was closed. */
+  /** CLOSED - The claim's session was closed. */
   CLOSED = 3,
   CANCELLED = 4,
-  /** TIMEOUT - Its wait limit passed. */
+  /** TIMEOUT - The claim's wait limit passed. */
   TIMEOUT = 5,
-  /** FORCED - It was ended by force. */
+  /** FORCED - The claim was ended by force. */
   FORCED = 6,
-  /** UPGRADED - An exclusive claim has replaced it. */
+  /** UPGRADED - An exclusive claim replaced this one. */
   UPGRADED = 7,
-  /** STORED_RESULT - It was given the result of work that is done once. */
+  /** STORED_RESULT - The waiter was given a stored result. */
   STORED_RESULT = 8,
 }
 
@@ -209,7 +209,7 @@ export enum NodeRole {
   FOLLOWER = 1,
   CANDIDATE = 2,
   LEADER = 3,
-  /** LEARNER - It receives the log, and has no vote. */
+  /** LEARNER - A learner receives the log, but has no vote. */
   LEARNER = 4,
 }
 
@@ -223,51 +223,54 @@ export enum ResourceKind {
 export enum AccessEffect {
   UNSPECIFIED = 0,
   ALLOW = 1,
-  /** DENY - Wins over all rules that allow the same. */
+  /** DENY - Overrides every rule that allows the same action. */
   DENY = 2,
 }
 
 export enum AccessVerb {
   UNSPECIFIED = 0,
-  /** ACQUIRE - Acquire, update and downgrade. What a session holds, it may always release. */
+  /** ACQUIRE - Covers Acquire, Update and Downgrade. A session may always release what it holds. */
   ACQUIRE = 1,
-  /** READ - GetName, ListNames and ListClaims. ListSessions needs it for all names. */
+  /** READ - Covers GetName, ListNames and ListClaims. ListSessions needs it for all names. */
   READ = 2,
   WATCH = 3,
-  /** RELEASE_OTHERS - RequestRelease. */
+  /** RELEASE_OTHERS - Covers RequestRelease. */
   RELEASE_OTHERS = 4,
-  /** FORCE - ForceRelease, Suspend, Resume, Resize, and to acquire with `steal`. */
+  /**
+   * FORCE - Covers ForceRelease, Suspend, Resume, Resize, Settle, RunSchedule, ForgetSchedule, ForgetResults, and Acquire with
+   * `steal`.
+   */
   FORCE = 5,
-  /** ADMIN - GetAccessPolicy and SetAccessPolicy. */
+  /** ADMIN - Covers GetAccessPolicy, SetAccessPolicy, GetDiagnostics, SetLogLevel, and every call that says it needs `admin`. */
   ADMIN = 6,
-  /** BACKUP - Backup. It has everything, session keys included. */
+  /** BACKUP - Covers Backup. A backup contains everything, including session keys. */
   BACKUP = 7,
-  /** MEMBERS - AddMember, UpdateMember, PromoteMember, RemoveMember and TransferLeadership. */
+  /** MEMBERS - Covers AddMember, UpdateMember, PromoteMember, RemoveMember and TransferLeadership. */
   MEMBERS = 8,
 }
 
-/** Names a session, and proves that the client is the one who opened it. */
+/** Identifies a session, and proves that the client opened it. */
 export interface SessionCredentials {
-  /** Given by the cluster. */
+  /** Assigned by the cluster. */
   id: number;
   /** Chosen at random by the client, from 1 to 2^53 - 1. */
   key: number;
 }
 
 export interface OpenSessionRequest {
-  /** From 100 to 86,400,000 (24 hours). */
+  /** The TTL. From 100 to 86,400,000 (24 hours). */
   ttlMs: number;
-  /** Shown to operators: which client this is. */
+  /** Identifies the client to operators. */
   label: string;
   /**
-   * With a key, the request can be repeated: while the session with this key is open, it is renewed and returned as it was opened,
-   * with the TTL and label of the first request. 0: the node chooses a key, and a repeated request opens another session.
+   * Makes the request idempotent: an open session with this key is renewed and returned, with its original TTL and
+   * label. With 0, the node chooses a key, and a repeated request opens another session.
    */
   key: number;
   /**
-   * Asks for a session that is opened even if the cluster is full. It has a TTL of 10 seconds, and serves only ForceRelease,
-   * RequestRelease, Suspend, Resume, Resize, Settle, RunSchedule and ForgetSchedule, in slot 0. A client that may do none of these gets an
-   * ordinary session, as do all clients below feature level 5.
+   * Requests a session that opens even if the cluster is full. It has a TTL of 10 seconds, and serves only
+   * ForceRelease, RequestRelease, Suspend, Resume, Resize, Settle, RunSchedule and ForgetSchedule, in slot 0. A client
+   * that may do none of these gets an ordinary session, as do all clients below feature level 5.
    */
   forInterventions?: boolean | undefined;
 }
@@ -276,7 +279,7 @@ export interface OpenSessionResponse {
   session:
     | SessionCredentials
     | undefined;
-  /** The TTL of the session. It has started at the latest when this was sent. */
+  /** The session's TTL, which started before this response was sent. */
   ttlMs: number;
 }
 
@@ -287,27 +290,27 @@ export interface KeepAliveRequest {
 export interface KeepAliveResponse {
   ttlMs: number;
   /**
-   * What the holder must know of its claims. Losses are repeated in each response, the newest 64. Requests to release
-   * are repeated as long as the claim is held, and only by nodes that were running when the request was made. Each
-   * response has up to 64 of them; if there are more, the next response has the next ones. Not set in an Attach stream,
-   * which has its own.
+   * Notices about the session's claims. Each response repeats the newest 64 losses. Requests to release are repeated
+   * while the claim is held, but only by nodes that were running when the request was made. A response has up to 64
+   * such requests, and the next response has the next ones. This is unset in an Attach stream, which delivers notices
+   * itself.
    */
   notices: ClaimNotice[];
 }
 
 export interface KeepAliveSessionsRequest {
-  /** From 1 to 1,000. */
+  /** The sessions to renew, from 1 to 1,000. */
   sessions: SessionCredentials[];
 }
 
 /** If the call is refused, some of the sessions may have been renewed: send it again. */
 export interface KeepAliveSessionsResponse {
   /**
-   * For each session of the request, in the same order: its TTL, which has started again. 0: it was not renewed, and never will be,
-   * because it has ended, is unknown, or has another key or user.
+   * The restarted TTL of each session, in request order. 0 means that the session can never be renewed: it has ended,
+   * is unknown, or has another key or user.
    */
   ttlMs: number[];
-  /** The ids of renewed sessions that may have notices. KeepAlive returns those, and so does an Attach stream. */
+  /** The renewed sessions that may have notices. Fetch the notices with KeepAlive or Attach. */
   idsWithNotices: number[];
 }
 
@@ -320,9 +323,9 @@ export interface CloseSessionResponse {
 
 export interface ClaimNotice {
   kind: NoticeKind;
-  /** Of the claim. */
+  /** The claim's fencing token. */
   token: number;
-  /** The note of the request that caused it. It may be empty. */
+  /** The note from the request that caused this notice, if any. */
   note: string;
 }
 
@@ -330,49 +333,61 @@ export interface AcquireRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
-  /** 1 to 64 different names. All of them are granted at once, or none. */
+  /** 1 to 64 different names, granted all at once or not at all. */
   names: string[];
   mode: ClaimMode;
-  /** How long to wait in the queue, up to 86,400,000 (24 hours). 0: as long as the session is open. Then refused with TIMEOUT. */
+  /** How long to wait before a refusal with TIMEOUT, up to 86,400,000 (24 hours). 0: as long as the session is open. */
   waitMs: number;
-  /** Does not wait: refused with TIMEOUT if the claim can't be granted now. `wait_ms` has no effect then. */
+  /** Refuses with TIMEOUT instead of waiting. `wait_ms` is then ignored. */
   ifAvailable: boolean;
   /** Shown to operators: what the names are needed for. */
   label: string;
-  /** Shown to other clients: the value of a leader, the address of a group member. */
+  /** Data that other clients can read, such as a leader's value or a group member's address. */
   data: string;
   /**
-   * The task in this session that the claim is for. If its tasks would wait for each other in a circle, the request is refused with
-   * DEADLOCK. Claims without an owner are independent of each other.
+   * The task within this session that makes the claim. A circular wait among its tasks is refused with DEADLOCK. Claims
+   * without an owner are independent.
    */
   owner: string;
-  /** If the owner holds these names already, that claim is held once more, with its token. Release it as many times. */
+  /**
+   * If the owner already holds these names, reenters that claim, with the same token. Each acquire needs its own
+   * release.
+   */
   reentrant: boolean;
   /** Claims with a greater priority are granted first. Up to 255. */
   priority: number;
   /** Takes the names from their holders, who are notified, and goes to the front of the queue. Exclusive claims only. */
   steal: boolean;
   /**
-   * Upgrades the shared claim with this token, of this session and on the same names, to an exclusive one with a new token.
+   * The token of this session's shared claim on the same names, to upgrade to an exclusive claim with a new token.
    * Refused with DEADLOCK if another holder waits to upgrade.
    */
   upgradeToken: number;
-  /** If this holder is lost, nobody is granted its names for this long: time for its work in progress to end. Up to 31 days. */
+  /** If this holder is lost, nobody is granted its names for this long, so that its work can finish. Up to 31 days. */
   lockDelayMs: number;
-  /** If the claim ends early, nobody is granted its names, this client included, until this long after the grant. Up to 31 days. */
+  /**
+   * If the claim ends early, nobody is granted its names, this client included, until this long after the grant. Up to
+   * 31 days.
+   */
   minHoldMs: number;
   /** With PERMITS: how many to acquire, up to 1,024. */
   permits: number;
-  /** With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it was resized. */
+  /**
+   * With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it
+   * was resized.
+   */
   capacity: number;
   /**
    * With WORK: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another
-   * fingerprint. An empty one matches any.
+   * fingerprint. An empty fingerprint matches any.
    */
   fingerprint: string;
-  /** Shown to those who wait for the claim: the span that it belongs to, as `traceparent` of W3C Trace Context. */
+  /** The claim's span, as a W3C `traceparent`. It is shown to waiters. */
   traceParent: string;
-  /** With WORK or SCHEDULE: a random number from 1 to 2^53 - 1, drawn for each call or run. Whoever knows it can record the outcome. */
+  /**
+   * With WORK or SCHEDULE: a random number from 1 to 2^53 - 1, drawn for each call or run. Whoever knows it can record
+   * the outcome.
+   */
   run?:
     | number
     | undefined;
@@ -380,54 +395,60 @@ export interface AcquireRequest {
   ttlMs?:
     | number
     | undefined;
-  /** With WORK: shown to operators if the outcome is unknown. Up to 512 bytes. It is dropped if the quota of results has no room for it. */
+  /** With WORK: shown to operators if the outcome is unknown. Up to 512 bytes, and dropped if the result quota is full. */
   description?:
     | string
     | undefined;
   /**
-   * With WORK: if this claim ends without Finish, the next caller runs the work. Otherwise its outcome is then unknown.
-   * With SCHEDULE: if a run is interrupted, other than by force, another host repeats it.
+   * With WORK: if the claim ends without Finish, the next caller runs the work, instead of getting `(unknown)`. With
+   * SCHEDULE: another host repeats an interrupted run, unless it was ended by force.
    */
   repeatable?:
     | boolean
     | undefined;
-  /** With SCHEDULE. */
+  /** With SCHEDULE: when to run. */
   schedule?: ScheduleOffer | undefined;
 }
 
 /**
- * When a host wants to run a job. Without `cron` and `every_ms`, the host has its own scheduler: its Acquire does not wait, and is refused
- * with TIMEOUT while the name is not free, or within `at_least_ms` of the last start.
+ * When a host wants to run a job. Without `cron` and `every_ms`, the host has its own scheduler. Its Acquire then never
+ * waits, and gets TIMEOUT while the name is in use, or within `at_least_ms` of the last start.
  */
 export interface ScheduleOffer {
-  /** Five fields, or six that begin with the second. An expression that is ambiguous or has no next time is refused with INVALID. */
+  /**
+   * Five fields, or six starting with seconds. An expression that is ambiguous or never matches is refused with
+   * INVALID.
+   */
   cron: string;
-  /** With `cron`: a place such as Europe/Berlin. Empty: UTC. */
+  /** With `cron`: an IANA time zone such as Europe/Berlin. Empty means UTC. */
   timeZone: string;
-  /** Instead of `cron`: the time from the start of one run to that of the next, up to 31 days. A new period is due at once. */
+  /** Instead of `cron`: the time between the starts of two runs, up to 31 days. A new periodic schedule is due at once. */
   everyMs: number;
-  /** No run begins within this time of the start of another, by the wall clock. Up to 31 days. */
+  /** The minimum wall-clock time between the starts of two runs. Up to 31 days. */
   atLeastMs: number;
-  /** A run that cannot begin at its time waits. Otherwise it is skipped. This and `at_least_ms` are taken from the newest offer. */
+  /**
+   * If true, a run that cannot begin on time waits instead of being skipped. The newest offer determines this and
+   * `at_least_ms`.
+   */
   queueWhenLate: boolean;
 }
 
 export interface AcquireResponse {
   /**
-   * The fencing token: greater than every token granted before it in this cluster. Send it along with every write.
-   * 0 if there is a stored result, and with `ask_again` or `report`.
+   * The fencing token, greater than every earlier one in this cluster. Send it with every write. It is 0 with
+   * `stored_result`, `ask_again` or `report`.
    */
   token: number;
-  /** With PERMITS: the numbers of these permits, from 0 to capacity - 1. No other holder has the same. */
+  /** With PERMITS: the granted permits' numbers, from 0 to capacity - 1. No other holder shares them. */
   permitNumbers: number[];
   /** With WORK: the work has been done or its outcome is unknown, and nothing was granted. */
   storedResult:
     | StoredResult
     | undefined;
   /**
-   * With WORK or SCHEDULE, after a wait: the work is reserved for this caller, and must not begin yet. Send the same request with the next
-   * seq. So a waiter that has died does not make the outcome unknown. A scheduled run is reserved for two seconds, and the next request
-   * may have to wait again.
+   * With WORK or SCHEDULE, after a wait: the work is reserved for this caller, but must not begin yet. Resend the
+   * request with the next seq. This extra round trip keeps work from being granted to a dead waiter, which would make
+   * its outcome unknown. A scheduled run is reserved for two seconds, and the next request may wait again.
    */
   askAgain?:
     | boolean
@@ -436,16 +457,16 @@ export interface AcquireResponse {
   dueMs?:
     | number
     | undefined;
-  /** With SCHEDULE: nothing was granted. Pass this on to the program, and offer again. */
+  /** With SCHEDULE: nothing was granted. Pass this report on to the application, and offer again. */
   report?: ScheduleReport | undefined;
 }
 
 /** Why a job has not run. The cluster gives each report to one host. */
 export interface ScheduleReport {
   kind: ScheduleReportKind;
-  /** The time that it is about, in ms since 1970; 0 for a period. */
+  /** The run's due time, in ms since 1970; 0 with `every_ms`. */
   dueMs: number;
-  /** What has happened and what to do, without the name and the time. */
+  /** What happened and what to do. It omits the name and time. */
   message: string;
 }
 
@@ -454,11 +475,11 @@ export interface AcquireAnyRequest {
   slot: number;
   seq: number;
   /**
-   * 1 to 128 different names, in the order of preference. A name is skipped if it has a holder, a waiter, a cooldown, a suspension
-   * or a stored result. The permission is needed for all of them.
+   * 1 to 128 different names, in order of preference. Names with a holder, waiter, cooldown, suspension or stored
+   * result are skipped. The caller needs permission for all of them.
    */
   names: string[];
-  /** The most that are granted, from 1 to 128. */
+  /** The most names to grant, from 1 to 128. */
   count: number;
   /** These apply to each claim, as in AcquireRequest. */
   label: string;
@@ -469,7 +490,7 @@ export interface AcquireAnyRequest {
 }
 
 export interface AcquireAnyResponse {
-  /** In the order of the names. Empty if none is free. */
+  /** The grants, in request order. Empty if no name is free. */
   grants: NameGrant[];
 }
 
@@ -481,11 +502,11 @@ export interface NameGrant {
 
 /** The result of work that is done once. */
 export interface StoredResult {
-  /** Of the claim under which the work was done. 0 if that is not known. */
+  /** The token of the claim that did the work; 0 if unknown. */
   token: number;
   /**
-   * `(unknown)` if the work has begun and its outcome is not recorded. `(done)` if the result did not fit into the quota: see
-   * ResultUsage. Our clients store JSON.
+   * The result, which our clients store as JSON. It is `(unknown)` if the work began without a recorded outcome, and
+   * `(done)` if the result exceeded the quota: see ResultUsage.
    */
   data: string;
 }
@@ -495,20 +516,23 @@ export interface ReleaseRequest {
   slot: number;
   seq: number;
   token: number;
-  /** The id of the waiting claim that is granted next, before all others: see ClaimState. 0: the first in the queue. */
+  /** The id of the waiting claim to grant next (see ClaimState). 0: the first in the queue. */
   successor: number;
   /** Nobody is granted the names for this long from now. Up to 31 days. */
   cooldownMs: number;
-  /** With WORK: the result of the work, which Finish can also record after the claim has ended. */
+  /** With WORK: the result. Finish can also record it after the claim has ended. */
   result: string;
-  /** How long the result is stored, from 1 ms to 31 days. A result without it is refused with INVALID, and the claim stays held. */
+  /**
+   * How long the result is stored, from 1 ms to 31 days. If a result lacks this, the request gets INVALID and the claim
+   * stays held.
+   */
   resultTtlMs: number;
 }
 
 export interface ReleaseResponse {
 }
 
-/** Cancels the Acquire with these numbers. If an upgrade had been granted, the shared claim that it replaced is gone, too. */
+/** Cancels the Acquire with these numbers. Cancelling a granted upgrade does not restore the shared claim. */
 export interface CancelRequest {
   session: SessionCredentials | undefined;
   slot: number;
@@ -543,39 +567,39 @@ export interface FinishRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
-  /** The name and the run of the Acquire. */
+  /** `key` is the name that was acquired, and `run` is the Acquire's `run`. */
   key: string;
   run: number;
   /**
-   * What later callers get: JSON, the empty text for no value, or `(unknown)` after a failure. Needs the permission `acquire`.
-   * For a scheduled run, it is a message for operators, which may be empty. Its first 200 characters are kept.
+   * The result for later callers: JSON, empty for no value, or `(unknown)` after a failure. Needs the permission
+   * `acquire`. For a scheduled run, it is a possibly empty message for operators, cut to 200 characters.
    */
   result?:
     | string
     | undefined;
-  /** Instead of a result: the work has had no effect, so the next caller runs it. A scheduled run is pending again. */
+  /** Instead of a result: the work had no effect, so the next caller runs it. A scheduled run becomes pending again. */
   notDone: boolean;
-  /** How long the result is stored, up to 31 days. 0: as the Acquire has said. */
+  /** How long the result is stored, up to 31 days. 0: the Acquire's `ttl_ms`. */
   ttlMs: number;
   /**
-   * The id of a lost session in which the Acquire has had no reply. Refused with BUSY while that session is open, because the
-   * Acquire could still arrive.
+   * The id of a lost session whose Acquire got no reply. Finish is refused with BUSY while that session is open,
+   * because the Acquire could still arrive.
    */
   afterSession: number;
-  /** Stores the result also if the claim has ended and the key is free. Needs `ttl_ms`. */
+  /** Stores the result even if the claim has ended and the key is free. Needs `ttl_ms`. */
   repeatable: boolean;
-  /** With `repeatable`: that of the Acquire. */
+  /** With `repeatable`: the Acquire's fingerprint. */
   fingerprint: string;
-  /** With `result`, for a scheduled run: it has failed, and is not repeated. Otherwise it has succeeded. */
+  /** With `result`: marks a scheduled run as failed instead of succeeded. It is not repeated. */
   failed?:
     | boolean
     | undefined;
-  /** With `result`, for a scheduled run that is a process. */
+  /** With `result`: the exit code of a scheduled run's process. */
   exitCode?: number | undefined;
 }
 
 export interface FinishResponse {
-  /** False if the key has another holder or record by now, or none. Nothing was changed then. */
+  /** True if the outcome was recorded. Otherwise the key has another holder or record, or none, and nothing was changed. */
   recorded: boolean;
 }
 
@@ -584,7 +608,7 @@ export interface ForceReleaseRequest {
   slot: number;
   seq: number;
   name: string;
-  /** The claim of one holder or member. 0: all holders. */
+  /** The token of the holder or member to release. 0 means all holders. */
   token: number;
   /** Shown to holders and operators: who does this, and why. */
   note: string;
@@ -600,7 +624,7 @@ export interface RequestReleaseRequest {
   slot: number;
   seq: number;
   name: string;
-  /** The claim of one holder or member. 0: all holders. */
+  /** The token of the holder or member to ask. 0 means all holders. */
   token: number;
   /** Shown to the holders: who asks, and why. */
   note: string;
@@ -616,7 +640,7 @@ export interface SuspendRequest {
   slot: number;
   seq: number;
   name: string;
-  /** Up to 31 days. 0: until the name is resumed. */
+  /** The duration, up to 31 days. 0: until resumed. */
   forMs: number;
   /** Shown to holders and operators: who does this, and why. */
   note: string;
@@ -639,18 +663,22 @@ export interface ResumeRequest {
 export interface ResumeResponse {
 }
 
-/** Refused with CONFLICT if the name is in use, and not as a semaphore. */
+/** Refused with CONFLICT if the name is used other than as a semaphore. */
 export interface ResizeRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
   name: string;
   /**
-   * From 1 to 65,536. It replaces the capacity that present and later claims give, and stays while the name is not in use.
-   * A claim for more permits than this is refused with CONFLICT; if it waits already, when it is first in the queue.
+   * The new capacity, from 1 to 65,536. It overrides that of current and future claims, and persists while the name is
+   * unused. A claim for more permits is refused with CONFLICT; one that is already waiting, once it is first in the
+   * queue.
    */
   capacity: number;
-  /** Instead of a capacity: claims give it again. Refused with CONFLICT while the resized semaphore has holders or waiters. */
+  /**
+   * Instead of a capacity: removes the override. Refused with CONFLICT while the resized semaphore has holders or
+   * waiters.
+   */
   unset: boolean;
 }
 
@@ -658,23 +686,23 @@ export interface ResizeResponse {
 }
 
 /**
- * Refused with TIMEOUT while a caller holds the key, with CONFLICT if the work is recorded as done, and with NOT_HELD if the key has
- * no record.
+ * Refused with TIMEOUT while a caller holds the key, with CONFLICT if the work is recorded as done, and with NOT_HELD
+ * if the key has no record.
  */
 export interface SettleRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
   key: string;
-  /** The work has taken effect. Callers get this until the key would have expired: JSON, or `(done)` for no result. */
+  /** The result of work that took effect: JSON, or `(done)` for none. Callers get it until the key expires. */
   result?:
     | string
     | undefined;
-  /** Instead of a result: the work has had no effect, so the next caller runs it. */
+  /** Instead of a result: the work had no effect, so the next caller runs it. */
   notDone: boolean;
   /** Shown to operators: who does this, and why. */
   note: string;
-  /** If set, it is refused with CONFLICT unless the stored result has this token. */
+  /** If set, the stored result must have this token, or the request gets CONFLICT. */
   token: number;
   /** If set, a key without a record gets the result for this long, up to 31 days. */
   ttlMs: number;
@@ -684,33 +712,40 @@ export interface SettleResponse {
 }
 
 /**
- * The run ignores `at_least_ms`, and does not move the last due time. Refused with NOT_HELD if there is no such schedule or no host waits,
- * and with CONFLICT while a run is pending or in progress, or the name is suspended, or if the run would be skipped because the name is held.
+ * The run ignores `at_least_ms`, and does not move the last due time. Refused with NOT_HELD if the schedule does not
+ * exist or no host waits. Refused with CONFLICT if a run is pending or in progress, the name is suspended, or the run
+ * would be skipped because the name is held.
  */
 export interface RunScheduleRequest {
   session: SessionCredentials | undefined;
   slot: number;
   seq: number;
-  /** With cron, the run has the time of the last one that began if that has failed or was interrupted, and otherwise the present moment. */
+  /**
+   * The schedule to run. With cron, the run is for the current time, or for the last run's time if that run failed or
+   * was interrupted.
+   */
   name: string;
-  /** Set this in place of `name` to choose the time. It has its own name, so that a node that would ignore the time refuses the request. */
+  /**
+   * Set this instead of `name` to choose the time. Older nodes then see no name, and refuse rather than ignore the
+   * time.
+   */
   earlier?: EarlierRun | undefined;
 }
 
 export interface EarlierRun {
   name: string;
-  /** In ms since 1970. It must have come, and be in the record of the schedule or a time of one of its expressions. */
+  /** A past time in ms since 1970, from the schedule's history or matching one of its expressions. */
   dueMs: number;
 }
 
 export interface RunScheduleResponse {
-  /** The time that the run is for, in ms since 1970. It is 0 for a period, and below feature level 9. */
+  /** The run's due time, in ms since 1970. It is 0 with `every_ms`, and below feature level 9. */
   dueMs: number;
 }
 
 /**
- * Hosts that still wait begin a new record at once, in which a time may run again. Refused with NOT_HELD if there is no such schedule,
- * and with CONFLICT during a run.
+ * Hosts that are still waiting recreate the schedule at once, so a due time may run twice. Refused with NOT_HELD if the
+ * schedule does not exist, and with CONFLICT during a run.
  */
 export interface ForgetScheduleRequest {
   session: SessionCredentials | undefined;
@@ -720,13 +755,13 @@ export interface ForgetScheduleRequest {
 }
 
 export interface ForgetScheduleResponse {
-  /** How many hosts still offer to run it. */
+  /** How many hosts still offer to run the job. */
   hostCount: number;
 }
 
 /**
- * A frame from the client. The first one has a hello and nothing else. Send requests when a frame with a welcome has come; the replies
- * come in any order. If the stream breaks, attach again, to any node, and repeat the requests that have no reply.
+ * A frame from the client. The first has only a hello. Send requests after the welcome arrives; replies come in any
+ * order. If the stream breaks, attach again to any node, and resend the unanswered requests.
  */
 export interface AttachRequest {
   hello: ClientHello | undefined;
@@ -734,18 +769,18 @@ export interface AttachRequest {
 }
 
 export interface ClientHello {
-  /** With id 0: opens a session with this key, as OpenSession does. Otherwise: renews this session. */
+  /** If the id is 0, the hello opens a session with this key, as OpenSession does. Otherwise it renews this session. */
   session:
     | SessionCredentials
     | undefined;
-  /** To open a session. */
+  /** `ttl_ms` and `label` apply when a session is opened. */
   ttlMs: number;
   label: string;
   /** If set, a node of another cluster refuses with WRONG_CLUSTER. */
   clusterId: string;
   /**
-   * From the topology of the session's cluster, if that has several members. A node that has lost its disk and founded a cluster
-   * of its own then refuses with WRONG_CLUSTER, and does not report that the session is over.
+   * The founding id from Topology, if the cluster has several members. A node that lost its disk and founded its own
+   * cluster then refuses with WRONG_CLUSTER, instead of reporting the session as ended.
    */
   foundingId?: number | undefined;
 }
@@ -778,15 +813,15 @@ export interface NumberedRequest {
 export interface AttachResponse {
   welcome: Welcome | undefined;
   replies: NumberedReply[];
-  /** Sent when the node learns of another leader or of other members. */
+  /** Sent when the leader or the members change. */
   topology:
     | Topology
     | undefined;
-  /** In the last frame of the stream. */
+  /** Set in the stream's last frame. */
   sessionEnded:
     | SessionEnded
     | undefined;
-  /** What the holder must know of its claims. Losses are repeated after each welcome. */
+  /** Notices about the session's claims. Losses are repeated after each welcome. */
   notices: ClaimNotice[];
 }
 
@@ -829,21 +864,24 @@ export interface SessionEnded {
 
 export interface Refusal {
   code: RefusalCode;
-  /** What happened and what to do next. Empty in the details of a gRPC status, which has a message of its own. */
+  /** What happened and what to do next. Empty inside a gRPC status, which has its own message. */
   message: string;
-  /** With NOT_LEADER: host:port of the leader for clients, if it is known. */
+  /** With NOT_LEADER: the leader's host:port for clients, if known. */
   leaderAddress: string;
   /** With LIMIT: the limit that was reached. */
   limit: number;
-  /** How long to wait before the same request is sent again. 0: no wait is needed, or it can't be sent again. */
+  /** How long to wait before resending the request. 0: no wait is needed, or it must not be resent. */
   retryAfterMs: number;
-  /** With BUSY: every node refuses this request for now, and this node serves others. So stay with it. */
+  /**
+   * With BUSY: every node would refuse this request right now, so do not switch nodes. This node still serves other
+   * requests.
+   */
   onEveryNode?: boolean | undefined;
 }
 
 export interface GetNameRequest {
   name: string;
-  /** If set, `wait_reason` is that of this session's first claim in the queue, or else of a new exclusive claim of this session. */
+  /** If set, `wait_reason` explains this session's first waiting claim, or else a hypothetical new exclusive one. */
   sessionId?: number | undefined;
 }
 
@@ -857,26 +895,29 @@ export interface GetNameResponse {
 
 export interface ListNamesRequest {
   prefix: string;
-  /** Start after this name; empty: at the beginning. */
+  /** The page starts after this name; empty for the first page. */
   after: string;
-  /** Up to 1,000; 0: 100. There may be fewer on a page. */
+  /** The most names per page. Up to 1,000; 0: 100. A page may be shorter. */
   pageSize: number;
 }
 
 export interface ListNamesResponse {
   names: NameState[];
-  /** More names may follow. If the client may read none of them, the next page is empty, and the last one. */
+  /** More names may follow. If the client may read none of them, an empty last page follows. */
   hasMore: boolean;
-  /** Which names with the prefix the client may not read. It follows from the policy, not from the names in use. */
+  /** Whether the policy hides names with this prefix from the client, regardless of which names are in use. */
   hidden: HiddenNames;
 }
 
 export interface ListClaimsRequest {
   name: string;
   role: ClaimRole;
-  /** Start after the claim with this id; 0: at the beginning. Refused with NOT_HELD if that claim has left: start over. */
+  /**
+   * The page starts after the claim with this id; 0 for the first page. Refused with NOT_HELD if that claim has left:
+   * start over.
+   */
   after: number;
-  /** Up to 1,000; 0: 100. There may be fewer on a page. */
+  /** The most claims per page: up to 1,000, or 0 for 100. A page may be shorter. */
   pageSize: number;
 }
 
@@ -887,9 +928,9 @@ export interface ListClaimsResponse {
 }
 
 export interface ListSessionsRequest {
-  /** Start after the session with this id; 0: at the beginning. */
+  /** The page starts after the session with this id; 0 for the first page. */
   after: number;
-  /** Up to 1,000; 0: 100. There may be fewer on a page. */
+  /** The most sessions per page: up to 1,000, or 0 for 100. A page may be shorter. */
   pageSize: number;
 }
 
@@ -901,102 +942,105 @@ export interface ListSessionsResponse {
 
 export interface ListSchedulesRequest {
   prefix: string;
-  /** Start after this name; empty: at the beginning. */
+  /** The page starts after this name; empty for the first page. */
   after: string;
-  /** Up to 1,000; 0: 100. There may be fewer on a page. */
+  /** The most schedules per page: up to 1,000, or 0 for 100. A page may be shorter. */
   pageSize: number;
 }
 
 export interface ListSchedulesResponse {
-  /** Only those whose names the client may read. */
+  /** The schedules that the client may read. */
   schedules: ScheduleState[];
   /** More schedules may follow. */
   hasMore: boolean;
 }
 
-/** Its times are in ms since 1970, by the wall clock of the cluster. */
+/** All timestamps are in ms since 1970, by the cluster's wall clock. */
 export interface ScheduleState {
   name: string;
-  /** Empty if its hosts have their own scheduler. */
+  /** The cron expressions and periods; empty if the hosts have their own scheduler. */
   times: ScheduleTime[];
   atLeastMs: number;
   queueWhenLate: boolean;
-  /** The newest 20 that have ended or were skipped, the newest first. */
+  /** The last 20 ended or skipped runs, newest first. */
   runs: ScheduleRun[];
   /** The run in progress. It has neither an end nor an outcome. */
   running?:
     | ScheduleRun
     | undefined;
-  /** When the run became due that waits to begin; 0: none waits. */
+  /** When the pending run became due; 0 if none is pending. */
   pendingMs: number;
-  /** When the next run becomes due; 0: that is not known, or the schedule is paused. */
+  /** When the next run becomes due; 0 if unknown or paused. */
   nextMs: number;
-  /** When the last run that succeeded has ended; 0: none has. */
+  /** When the last successful run ended; 0 if none. */
   lastSuccessMs: number;
   /** The labels of the first 20 hosts that wait or run, and how many there are. */
   hosts: string[];
   hostCount: number;
-  /** Its name is suspended. */
+  /** The schedule's name is suspended. */
   paused: boolean;
-  /** The last run that has ended has failed or was interrupted. */
+  /** The last finished run failed or was interrupted. */
   failed: boolean;
-  /** Its condition is OVERDUE, HANGING or CLOCK_SET_BACK. */
+  /** The condition is OVERDUE, HANGING or CLOCK_SET_BACK. */
   overdue: boolean;
-  /** Why a run that is due does not begin, and what to do; empty if none is held up. */
+  /** Why a due run cannot begin, and what to do; otherwise empty. */
   obstacle: string;
   /** The time of this response. */
   nowMs: number;
   condition: ScheduleCondition;
-  /** Who has paused it, as the label of their session with its user, and their note. Both are empty unless it is paused. */
+  /** The session label and user of whoever paused the schedule, and their note. Empty unless paused. */
   pausedBy: string;
   pauseNote: string;
 }
 
 export interface ScheduleTime {
-  /** As in ScheduleOffer. */
+  /** These three fields are as in ScheduleOffer. */
   cron: string;
   timeZone: string;
   everyMs: number;
   /** False if no host offers this time any more. */
   hasHost: boolean;
-  /** Set if a new schedule could not have this expression, because other schedulers read it differently. It has the spelling to use. */
+  /**
+   * Set if other schedulers read this expression differently, so a new schedule would be refused. The text suggests a
+   * spelling.
+   */
   problem: string;
 }
 
 export interface ScheduleRun {
   outcome: RunOutcome;
-  /** The time that it was for; 0 for a period, or a host with its own scheduler. */
+  /** The run's due time; 0 with `every_ms`, or if the host has its own scheduler. */
   dueMs: number;
-  /** Set if this stands for all times from then up to `due_ms`. */
+  /** If set, this entry covers all times from this one to `due_ms`. */
   firstDueMs: number;
-  /** These four are empty if it was skipped. The host is the label of its offer, or else that of its session. */
+  /** These four are empty for a skipped run. `host` is the offer's label, or else its session's. */
   token: number;
   host: string;
   user: string;
   startMs: number;
-  /** When it ended, or was skipped. */
+  /** When the run ended or was skipped. */
   endMs: number;
-  /** The message of its host, or why it was skipped or interrupted. */
+  /** The host's message, or why the run was skipped or interrupted. */
   message: string;
   exitCode?:
     | number
     | undefined;
-  /** An operator has asked for it. */
+  /** An operator triggered the run. */
   manual: boolean;
 }
 
 export interface EndSessionRequest {
-  /** Of the session, as in ListSessions. */
+  /** The session id, from ListSessions. */
   id: number;
 }
 
 export interface EndSessionResponse {
-  /** False if there is no such session, or it had ended before, perhaps by an earlier copy of this request. */
+  /** False if the session does not exist or had already ended, perhaps through an earlier copy of this request. */
   wasOpen: boolean;
 }
 
 export interface SetResultQuotaRequest {
-  /** From 1 byte to 4 GiB. Results that are stored stay, even if they exceed it. */
+  /** The quota, from 1 byte to 4 GiB. Existing results stay, even if they exceed it. */
   quotaBytes: number;
 }
 
@@ -1007,52 +1051,52 @@ export interface ListResultUsersRequest {
 }
 
 export interface ListResultUsersResponse {
-  /** The largest is first. */
+  /** The users, largest first. */
   users: ResultUser[];
-  /** The caller may see only itself. */
+  /** True if the caller may see only its own usage. */
   othersHidden: boolean;
 }
 
 export interface ResultUser {
-  /** Empty for clients without a credential. */
+  /** The user's name; empty for clients without a credential. */
   user: string;
   count: number;
-  /** With the reservations. */
+  /** The quota in use, including bytes reserved for running work. */
   usedBytes: number;
 }
 
 /**
- * Keys that are running or unknown are left out, and so are those for which the caller lacks the permission `force`. A request may be
- * repeated at any node: it never deletes a result that was stored after `up_to` was given out.
+ * Skips keys that are running or unknown, or for which the caller lacks the permission `force`. A request may be
+ * repeated at any node: it never deletes a result stored after `up_to` was issued.
  */
 export interface ForgetResultsRequest {
-  /** The beginning of the keys. It must not be empty. */
+  /** The keys' prefix, which must not be empty. */
   prefix: string;
   /** The `next` of the previous page; 0 for the first one. */
   after: number;
   /** The `up_to` of the first reply; 0 in the first request. */
   upTo: number;
-  /** Deletes the keys. Otherwise they are only counted. It needs `up_to`. */
+  /** Deletes the keys instead of only counting them. Needs `up_to`. */
   confirmed: boolean;
 }
 
 export interface ForgetResultsResponse {
-  /** The keys of this page that were counted or deleted. A repeated request does not count what an earlier copy has deleted. */
+  /** How many keys this page counted or deleted. Keys deleted by an earlier copy of the request are not counted. */
   count: number;
-  /** 0 after the last page. A page may be empty although more follow. */
+  /** The `after` of the next page; 0 after the last page. A page may be empty although more follow. */
   next: number;
-  /** Stands for the results that were stored by the time of the first request. */
+  /** A cutoff that covers the results stored before the first request. */
   upTo: number;
 }
 
 /**
- * From feature level 2 on, stored results have a quota of their own. A result counts as its size, and as 64 bytes at least. A WORK claim
- * reserves 64 bytes, or is refused with LIMIT. From level 8 on, once another user has results too, a user with more than half of the
- * quota has no room while less than a tenth of it is free.
+ * From feature level 2, stored results have their own quota. Each counts as its size, but at least 64 bytes. A WORK
+ * claim reserves 64 bytes, or is refused with LIMIT. From level 8, if several users have results, a user with over half
+ * of the quota cannot use its last tenth.
  */
 export interface ResultUsage {
   count: number;
-  /** With the reservations. */
+  /** The quota in use, including bytes reserved for running work. */
   usedBytes: number;
   quotaBytes: number;
 }
@@ -1062,63 +1106,63 @@ export interface NameState {
   /** The first 100 holders, by token, and how many there are. */
   holders: ClaimState[];
   holderCount: number;
-  /** The first 100 of the queue, the next first, and how many there are. */
+  /** The first 100 waiters, in queue order, and how many there are. */
   waiters: ClaimState[];
   waiterCount: number;
   /** The first 100 members, by token, and how many there are. */
   members: ClaimState[];
   memberCount: number;
-  /** How long the name is granted to nobody. */
+  /** The remaining time in which the name is granted to nobody. */
   cooldownLeftMs: number;
   /** Set if the name is suspended. */
   suspension:
     | NameSuspension
     | undefined;
-  /** Set if work that is done once has been done, or its outcome is unknown. */
+  /** Set if the name's once-only work is done, or its outcome is unknown. */
   storedResult: StoredResult | undefined;
   storedResultLeftMs: number;
-  /** What was done about the name lately, the newest last. */
+  /** Recent interventions on the name, newest last. */
   interventions: NameIntervention[];
   /** How the name was used while this node was running. */
   usage:
     | NameUsage
     | undefined;
-  /** To watch the name from here on: see WatchRequest. */
+  /** Pass this to Watch as `after_revision` to follow later changes. */
   revision: number;
-  /** Set if the semaphore was resized. It replaces the capacity of its claims. */
+  /** Set if the semaphore was resized. It overrides its claims' capacity. */
   capacity?:
     | number
     | undefined;
-  /** What the caller has said about work that runs, or whose outcome is unknown. */
+  /** The caller's description of work that is running or has an unknown outcome. */
   description?:
     | string
     | undefined;
   /**
-   * Set if callers of this key get the outcome `unknown` until it is settled. It is the name itself, unless that is only the mark which a
-   * client of 0.9.0 has left for the key.
+   * The key to settle, if its outcome is `unknown`. It equals `name`, unless the name is a marker that a 0.9.0 client
+   * left for the key.
    */
   unknownKey?:
     | string
     | undefined;
-  /** Why the first waiter is not granted. A watch does not have it, and neither has a node of 0.10.0. */
+  /** Why the first waiter is not granted. Absent in watches, and on 0.10.0 nodes. */
   waitReason?: WaitReason | undefined;
 }
 
-/** What the grant rule has against a claim. */
+/** Why a claim cannot be granted yet. */
 export interface WaitReason {
   /**
-   * The name that keeps the claim out. It is another name of the claim only if this one would admit it, and it is empty if the caller may
-   * not read that one.
+   * The blocking name: the requested one if it blocks, or else another of the claim's names. Empty if the caller may
+   * not read it.
    */
   name: string;
-  /** Describes that name for people, in one line: `held by worker-1 (session 7) for 40s`. The wording may change. */
+  /** A one-line explanation for people: `held by worker-1 (session 7) for 40s`. The wording may change. */
   text: string;
-  /** The claim cannot be granted before its own session releases the name. The permits of a semaphore never count as that. */
+  /** True if the claim waits for its own session to release the name. Semaphore permits never count. */
   waitsForOwnHold: boolean;
 }
 
 export interface ClaimState {
-  /** Orders claims by arrival. */
+  /** Ids increase in order of arrival. */
   id: number;
   sessionId: number;
   sessionLabel: string;
@@ -1127,43 +1171,46 @@ export interface ClaimState {
   /** All names of this claim. */
   names: string[];
   mode: ClaimMode;
-  /** 0 while the claim waits. */
+  /** The fencing token; 0 while the claim waits. */
   token: number;
-  /** How long it has been held, or has waited. */
+  /** How long the claim has been held, or has waited. */
   elapsedMs: number;
   label: string;
   data: string;
   owner: string;
   priority: number;
-  /** With PERMITS. */
+  /** These three fields are set for PERMITS. */
   permits: number;
   capacity: number;
   permitNumbers: number[];
-  /** How many times its owner holds it: see AcquireRequest.reentrant. */
+  /** How many times the owner holds the claim: see AcquireRequest.reentrant. */
   holdCount: number;
   traceParent: string;
-  /** Set for a key of a Redis client that has no TTL: it is held until it is deleted or force-released. `ttl_left_ms` is 0 then. */
+  /** Set for a Redis key without a TTL, which is held until deleted or force-released. `ttl_left_ms` is then 0. */
   neverExpires?: boolean | undefined;
 }
 
 export interface NameSuspension {
-  /** 0: until the name is resumed. */
+  /** The remaining time; 0 if the suspension lasts until Resume. */
   leftMs: number;
   note: string;
 }
 
 export interface NameIntervention {
   kind: InterventionKind;
-  /** Of the claim that was ended; 0: of none. */
+  /** The ended claim's token; 0 if none. */
   token: number;
-  /** Who did it. */
+  /** The session that intervened. */
   sessionId: number;
   note: string;
-  /** How long ago. */
+  /** How long ago this happened. */
   agoMs: number;
 }
 
-/** Members are not counted. A node remembers the 5,000 names that were used last, and some more; for others, everything is 0. */
+/**
+ * Usage statistics of a name, excluding group members. A node remembers at least the 5,000 most recently used names,
+ * and reports zeros for others.
+ */
 export interface NameUsage {
   /** Claims that were granted, and how long they had waited. */
   grants: number;
@@ -1182,66 +1229,63 @@ export interface SessionState {
   label: string;
   ttlMs: number;
   ttlLeftMs: number;
-  /** How long ago it was opened. */
+  /** How long ago the session was opened. */
   ageMs: number;
-  /** How many claims it holds, and with how many it waits. */
+  /** How many claims the session holds, and how many wait. */
   heldCount: number;
   waitingCount: number;
-  /** The name of the client that has opened it. Set only if it has one, and the caller has the permission `admin`. */
+  /** The client that opened the session. Set only if it has a name, and the caller has the permission `admin`. */
   user?: string | undefined;
 }
 
 export interface WatchRequest {
   name: string;
-  /**
-   * Continue after this revision, of a response from any node. Unset: begin with the state. `optional`, because a new cluster is at
-   * revision 0.
-   */
+  /** Continue after this revision, which may come from any node. Unset: begin with the state. 0 is a valid revision. */
   afterRevision?: number | undefined;
 }
 
 /** The first response comes at once, even if nothing is new. */
 export interface WatchResponse {
   /**
-   * Set in the first response without `after_revision`, and whenever the changes since then are no longer known here: some may have
-   * been missed.
+   * The full state. Set in the first response without `after_revision`, and whenever changes may have been missed
+   * because this node no longer has them.
    */
   state: NameState | undefined;
   changes: ClaimChange[];
-  /** Everything up to here has been sent: continue after this. */
+  /** All changes up to this revision have been sent. Resume after it. */
   revision: number;
 }
 
 export interface ClaimChange {
-  /** Counts the changes of all names. */
+  /** The revision of this change. Revisions are shared by all names. */
   revision: number;
   kind: ChangeKind;
   /** The claim after the change. */
   claim:
     | ClaimState
     | undefined;
-  /** With LEFT. */
+  /** Set if `kind` is LEFT. */
   reason: LeaveReason;
 }
 
 export interface Topology {
-  /** 0: not known. */
+  /** The leader's id; 0 if unknown. */
   leaderId: number;
   members: TopologyMember[];
   /**
-   * A random number that the cluster drew when it was created or restored. Nodes with different ones share no locks, even if their
-   * clusters have the same name. Absent if the node does not know it yet.
+   * A random number drawn when the cluster was created or restored. Nodes with different ids share no locks, even if
+   * their clusters have the same name. Absent until the node knows it.
    */
   foundingId?: number | undefined;
 }
 
 export interface TopologyMember {
   id: number;
-  /** host:port for clients. */
+  /** The host:port for clients. */
   clientAddress: string;
-  /** host:port for the other nodes. */
+  /** The host:port for other nodes. */
   peerAddress: string;
-  /** Whether the node that answers has a live stream to it. */
+  /** Whether the responding node is connected to this member. */
   connected: boolean;
 }
 
@@ -1259,11 +1303,11 @@ export interface GetStatusResponse {
   appliedIndex: number;
   sessionCount: number;
   nameCount: number;
-  /** Of the cluster: the lowest level that the versions of its members know. */
+  /** The cluster's feature level: the highest that all its members support. */
   featureLevel: number;
   /**
-   * Why this node neither votes nor leads; empty if it does. It may have lost what it had acknowledged, and rejoins by itself when
-   * the others have a leader: see "A node is lost" in docs/operate/disasters.md.
+   * Why this node neither votes nor leads; otherwise empty. It may have lost acknowledged data, and rejoins
+   * automatically once the others have a leader: see "A node is lost" in docs/operate/disasters.md.
    */
   fenceReason: string;
   reserves: ResourceReserve[];
@@ -1271,67 +1315,76 @@ export interface GetStatusResponse {
   peerPort:
     | PortStatus
     | undefined;
-  /** Files and sockets that the process may have open. `connections_max` of the ports follows from it. */
+  /** The process's limit on open files and sockets. It determines the ports' `connections_max`. */
   descriptorsMax: number;
-  /** When the first certificate of this node expires, in ms since 1970. 0: it has none, and connections to it are not encrypted. */
+  /** The earliest expiry of this node's certificates, in ms since 1970. 0: it has none, and connections are unencrypted. */
   certificateExpiresMs: number;
-  /** Why new sessions and locks are refused on all nodes now, and what to do; empty if they are accepted. */
+  /** Why all nodes currently refuse new sessions and locks, and what to do; otherwise empty. */
   shortage: string;
   results:
     | ResultUsage
     | undefined;
-  /** The healthy voter with the highest one becomes the leader. Absent if the configuration of this node has no priorities. */
+  /**
+   * The healthy voter with the highest priority becomes the leader. Absent if this node's configuration has no
+   * priorities.
+   */
   leaderPriority?:
     | number
     | undefined;
-  /** How long a recent write to the log has taken. Absent unless the disk of this node is slow. */
+  /** The duration of a recent log write. Absent unless this node's disk is slow. */
   slowWriteMs?:
     | number
     | undefined;
-  /** By how much the clock of this node is ahead of the wall clock of the cluster. Absent unless they differ by more than ten seconds. */
+  /** How far this node's clock is ahead of the cluster's wall clock. Absent unless they differ by over ten seconds. */
   clockAheadMs?:
     | number
     | undefined;
-  /** The version of this node's time zone data, such as "2026e". Nodes with different versions may disagree on the times of a schedule. */
+  /**
+   * The version of this node's time zone data, such as "2026e". Nodes with different versions may disagree on the times
+   * of a schedule.
+   */
   zoneData?: string | undefined;
 }
 
-/** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
+/**
+ * How much must stay free for the node to accept new work: see "A disk is full" and "Memory is low" in
+ * docs/operate/troubleshooting.md.
+ */
 export interface ResourceReserve {
   resource: ResourceKind;
   freeBytes: number;
   reserveBytes: number;
 }
 
-/** What a port of this node has open, how much it may have, and what it has refused since the node was started. */
+/** A port's current usage, its limits, and its refusals since the node started. */
 export interface PortStatus {
   connections: number;
   connectionsMax: number;
   connectionsPerAddressMax: number;
-  /** In progress. */
+  /** The calls in progress. */
   calls: number;
   callsMax: number;
   callsPerConnectionMax: number;
-  /** Of requests that are incomplete or in progress, and of replies that clients have not read. */
+  /** The size of incomplete or unanswered requests, and of unread replies. */
   bufferedBytes: number;
   bufferedBytesMax: number;
   bufferedBytesPerConnectionMax: number;
-  /** For lack of room. */
+  /** Connections refused for lack of room. */
   connectionsRefused: number;
-  /** Because of what their clients did or failed to do, or to make room for others. */
+  /** Connections closed because their clients misbehaved, or to make room for others. */
   connectionsClosed: number;
   callsRefused: number;
 }
 
 /** Begins a call in the native protocol, which carries the messages of this file without gRPC. */
 export interface CallStart {
-  /** As in the service: "Acquire". */
+  /** The method's name, such as "Acquire". */
   method: string;
-  /** The encoded request. For Attach it is the first one, or empty. */
+  /** The encoded request. For Attach, the first frame or empty. */
   request: Uint8Array;
-  /** How long the client waits; 0 if as long as it takes. The client ends the call itself when this time is over. */
+  /** The client's timeout; 0 for none. The client itself ends the call when it expires. */
   timeoutMs: number;
-  /** As the header of that name: "Bearer", a space and a token. Empty if the client has no token. */
+  /** "Bearer", a space and a token, as in the HTTP header. Empty without a token. */
   authorization: string;
 }
 
@@ -1339,18 +1392,18 @@ export interface BackupRequest {
 }
 
 export interface BackupResponse {
-  /** Where in the file these data begin. */
+  /** The position of `data` in the file. */
   offset: number;
-  /** At most 256 KiB, or one record. */
+  /** The next part of the file: at most 256 KiB, or one record. */
   data: Uint8Array;
 }
 
 export interface AddMemberRequest {
-  /** From 1 to 999, never used before in this cluster. */
+  /** The new node's id, from 1 to 999. It must never have been used in this cluster. */
   id: number;
-  /** host:port for the other nodes. */
+  /** The host:port for other nodes. */
   peerAddress: string;
-  /** host:port for clients. */
+  /** The host:port for clients. */
   clientAddress: string;
 }
 
@@ -1358,11 +1411,11 @@ export interface AddMemberResponse {
 }
 
 export interface UpdateMemberRequest {
-  /** As in ListMembers. */
+  /** The member's id, from ListMembers. */
   id: number;
-  /** host:port for the other nodes. */
+  /** The host:port for other nodes. */
   peerAddress: string;
-  /** host:port for clients. */
+  /** The host:port for clients. */
   clientAddress: string;
 }
 
@@ -1378,7 +1431,10 @@ export interface PromoteMemberResponse {
 
 export interface RemoveMemberRequest {
   id: number;
-  /** The node is about to add its next incarnation, so its certificates stay valid. Otherwise they are revoked, from feature level 5 on. */
+  /**
+   * Keeps the node's certificates valid, because it is about to rejoin as its next incarnation. Otherwise they are
+   * revoked, from feature level 5.
+   */
   rejoins?: boolean | undefined;
 }
 
@@ -1386,12 +1442,12 @@ export interface RemoveMemberResponse {
 }
 
 export interface TransferLeadershipRequest {
-  /** The next leader. 0: the voter with the longest log. */
+  /** The node that should lead. 0 selects the voter with the longest log. */
   id: number;
 }
 
 export interface TransferLeadershipResponse {
-  /** The leader now. */
+  /** The new leader. */
   leaderId: number;
 }
 
@@ -1403,9 +1459,9 @@ export interface ListMembersResponse {
   leaderId: number;
   /** The last index of the leader's log. */
   lastIndex: number;
-  /** By id. */
+  /** The members, sorted by id. */
   members: MemberState[];
-  /** Whether a change of the members is in progress. */
+  /** Whether a membership change is in progress. */
   changing: boolean;
 }
 
@@ -1413,11 +1469,11 @@ export interface MemberState {
   id: number;
   peerAddress: string;
   clientAddress: string;
-  /** Whether it has a vote; otherwise it is a learner. */
+  /** False for a learner. */
   voter: boolean;
-  /** Its log equals the leader's up to here. */
+  /** The member's log matches the leader's up to this index. */
   matchIndex: number;
-  /** Whether the leader has a live stream to it. */
+  /** Whether the leader is connected to this member. */
   connected: boolean;
 }
 
@@ -1433,7 +1489,7 @@ export interface SetAccessPolicyRequest {
   policy:
     | AccessPolicy
     | undefined;
-  /** Of the policy that it replaces. Refused with CONFLICT if that has changed meanwhile. 0: there is none yet. */
+  /** The revision of the policy to replace, or 0 if there is none. Refused with CONFLICT if outdated. */
   ifRevision: number;
 }
 
@@ -1443,18 +1499,18 @@ export interface SetAccessPolicyResponse {
 
 export interface Revocation {
   /**
-   * Which certificates it concerns:
-   * `key:` and the SHA-256 of their public key (SubjectPublicKeyInfo in DER), in lowercase hex;
-   * `name:` and the name of a client; or `node:` and the number of a node, while that is not a member.
-   * From feature level 6 on, `node:4@orders` is node 4 of the other cluster `orders`, whichever members this one has.
+   * Selects the certificates: `key:` and the SHA-256 of their public key (SubjectPublicKeyInfo in DER), in lowercase
+   * hex; `name:` and a client's name; or `node:` and a node's number, which applies while that node is not a member.
+   * From feature level 6, `node:4@orders` selects node 4 of another cluster, `orders`, regardless of this cluster's
+   * members.
    */
   selector: string;
-  /** Shown to operators: whose they are, and why they are revoked. */
+  /** Shown to operators: whose certificates these are, and why they are revoked. */
   note: string;
 }
 
 export interface RevokeCertificatesRequest {
-  /** See Revocation, also for the note. */
+  /** See Revocation for both fields. */
   selector: string;
   note: string;
   /** Removes the revocation with this selector. */
@@ -1468,23 +1524,26 @@ export interface ListRevocationsRequest {
 }
 
 export interface ListRevocationsResponse {
-  /** The oldest one is first. */
+  /** The revocations, oldest first. */
   revocations: Revocation[];
 }
 
 export interface CheckAccessRequest {
-  /** The name in a certificate or a token. Empty: the caller, with the roles of its credential. */
+  /**
+   * The user to check, as named in a certificate or token. If empty, the caller is checked, with the roles of its
+   * credential.
+   */
   user: string;
-  /** Those that the credential of the user gives it. */
+  /** The roles that the user's credential carries. */
   roles: string[];
   verb: AccessVerb;
-  /** A name. Empty for what concerns none, such as a backup. */
+  /** The lock name, or empty for actions without one, such as backups. */
   resource: string;
 }
 
 export interface CheckAccessResponse {
   allowed: boolean;
-  /** The role and its rule that decide. Without a rule, what is not allowed is denied. */
+  /** The role and rule that decide. If no rule applies, access is denied. */
   role: string;
   rule:
     | AccessRule
@@ -1494,28 +1553,28 @@ export interface CheckAccessResponse {
 }
 
 export interface GetDiagnosticsRequest {
-  /** Another node refuses the call with INVALID, which matters behind a load balancer. 0: any node. */
+  /** The node to examine; 0 for any. Other nodes refuse with INVALID, which is useful behind a load balancer. */
   nodeId: number;
-  /** First takes a CPU profile for this long, up to 60,000; 0: none. */
+  /** If not 0, the node first takes a CPU profile for this long, up to 60,000. */
   profileMs: number;
 }
 
-/** For people: the contents may change with every version. */
+/** The contents are meant for people, and may change with every version. */
 export interface GetDiagnosticsResponse {
-  /** JSON, with the versions. It has the paths of files with keys, and no keys. */
+  /** The configuration and versions, as JSON. It names key files, but contains no keys. */
   config: string;
-  /** In the text format of Prometheus. */
+  /** The metrics, in Prometheus text format. */
   metrics: string;
-  /** Up to 2,000 lines and 524,288 characters. */
+  /** The newest log lines: up to 2,000 lines and 524,288 characters. */
   log: string;
   /** The JSON of a .cpuprofile file, or empty. */
   cpuProfile: string;
 }
 
 export interface SetLogLevelRequest {
-  /** As in GetDiagnosticsRequest. */
+  /** The node to change, as in GetDiagnosticsRequest. */
   nodeId: number;
-  /** debug, info, warn, error or silent. */
+  /** One of debug, info, warn, error and silent. */
   level: string;
 }
 
@@ -1524,7 +1583,7 @@ export interface SetLogLevelResponse {
 }
 
 export interface AccessPolicy {
-  /** Otherwise everybody may do everything. */
+  /** If false, everybody may do everything. */
   enabled: boolean;
   roles: AccessRole[];
   users: AccessUser[];
@@ -1532,50 +1591,50 @@ export interface AccessPolicy {
 }
 
 export interface AccessRole {
-  /** The role `admin` is there without a definition, and allows everything. */
+  /** The role `admin` is built in, and allows everything. */
   name: string;
   rules: AccessRule[];
   quota: AccessQuota | undefined;
 }
 
 /**
- * How much each user with the role may use; with several roles, the smallest limits count. 0: no limit of its own.
- * What exceeds them is refused with LIMIT, and too many requests with BUSY: repeat those later.
+ * The limits for each user with the role. With several roles, the smallest apply. 0: no limit from this role. Exceeding
+ * a limit is refused with LIMIT, or with BUSY for the request rate: retry later.
  */
 export interface AccessQuota {
   sessions: number;
   /**
-   * Of its claims, held and waiting, each counted once for each claim. The cooldowns and stored results that its claims have left
-   * count as one each, until they end.
+   * The number of names across the user's held and waiting claims. Each cooldown and stored result that its claims left
+   * also counts as one, until it ends.
    */
   names: number;
-  /** Claims that wait. */
+  /** The number of waiting claims. */
   waiters: number;
-  /** On one node, as the next. */
+  /** This and `requests_per_second` apply per node. */
   watches: number;
   /** Renewals, releases and cancellations are not counted. */
   requestsPerSecond: number;
-  /** Its part of the quota of results, up to 4 GiB: see ResultUsage. Needs feature level 8. */
+  /** The user's share of the result quota, up to 4 GiB: see ResultUsage. Needs feature level 8. */
   resultBytes: number;
 }
 
 export interface AccessRule {
   effect: AccessEffect;
   verb: AccessVerb;
-  /** For all names that begin with this. Empty: for all, and for what concerns no name. */
+  /** The rule covers names with this prefix. Empty covers all names, and actions without a name. */
   prefix: string;
 }
 
 /** The roles of a user, beyond those that its credential gives it. */
 export interface AccessUser {
-  /** The name in its certificate, or in its token. */
+  /** The name in the user's certificate or token. */
   name: string;
   roles: string[];
 }
 
-/** A static token: who has it is this user. */
+/** A static token that authenticates its bearer as this user. */
 export interface AccessToken {
-  /** SHA-256 of the token, as 64 lower-case hexadecimal digits. The cluster never gets to know the token. */
+  /** The token's SHA-256, as 64 lowercase hexadecimal digits. The cluster never stores the token itself. */
   hash: string;
   user: string;
 }
@@ -11750,7 +11809,7 @@ export const AccessToken: MessageFns<AccessToken> = {
 
 export type LockkeeperService = typeof LockkeeperService;
 export const LockkeeperService = {
-  /** The fast path: one stream for one session, with many requests or replies in each frame. See AttachRequest. */
+  /** The fast path: one stream per session, with many requests or replies per frame. See AttachRequest. */
   attach: {
     path: "/lockkeeper.v1.Lockkeeper/Attach" as const,
     requestStream: true as const,
@@ -11780,7 +11839,7 @@ export const LockkeeperService = {
     responseSerialize: (value: KeepAliveResponse): Buffer => Buffer.from(KeepAliveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): KeepAliveResponse => KeepAliveResponse.decode(value),
   },
-  /** Renews up to 1,000 sessions, each as KeepAlive does, at a small part of the cost. */
+  /** Renews up to 1,000 sessions, far more cheaply than separate KeepAlive calls. */
   keepAliveSessions: {
     path: "/lockkeeper.v1.Lockkeeper/KeepAliveSessions" as const,
     requestStream: false as const,
@@ -11804,10 +11863,10 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): CloseSessionResponse => CloseSessionResponse.decode(value),
   },
   /**
-   * Waits in the queue of a name, or of several, and returns when the claim is granted.
+   * Waits in the queue of one or more names, and returns when the claim is granted.
    *
-   * The claim keeps its place if the call ends without a reply, even if its client has cancelled it: a node can't tell that from a
-   * broken connection, after which the request is sent again and must find its place. To leave the queue, call Cancel.
+   * The claim keeps its place if the call ends without a reply, even if the client cancelled it. A node cannot tell
+   * that from a broken connection, after which the request is resent. To leave the queue, call Cancel.
    */
   acquire: {
     path: "/lockkeeper.v1.Lockkeeper/Acquire" as const,
@@ -11819,7 +11878,7 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): AcquireResponse => AcquireResponse.decode(value),
   },
   /**
-   * Locks the first names of a list that are free now, each as an exclusive claim of its own. It never waits, and passes no waiter.
+   * Locks the first free names of a list, each as a separate exclusive claim. It never waits or overtakes a waiter.
    * Needs feature level 4.
    */
   acquireAny: {
@@ -11831,7 +11890,7 @@ export const LockkeeperService = {
     responseSerialize: (value: AcquireAnyResponse): Buffer => Buffer.from(AcquireAnyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcquireAnyResponse => AcquireAnyResponse.decode(value),
   },
-  /** Releases a claim that was granted. */
+  /** Releases a granted claim. */
   release: {
     path: "/lockkeeper.v1.Lockkeeper/Release" as const,
     requestStream: false as const,
@@ -11851,7 +11910,7 @@ export const LockkeeperService = {
     responseSerialize: (value: CancelResponse): Buffer => Buffer.from(CancelResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CancelResponse => CancelResponse.decode(value),
   },
-  /** Replaces the data of a claim that is held. */
+  /** Replaces the data of a held claim. */
   update: {
     path: "/lockkeeper.v1.Lockkeeper/Update" as const,
     requestStream: false as const,
@@ -11871,7 +11930,7 @@ export const LockkeeperService = {
     responseSerialize: (value: DowngradeResponse): Buffer => Buffer.from(DowngradeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DowngradeResponse => DowngradeResponse.decode(value),
   },
-  /** Records how work has ended that an Acquire in the mode WORK or SCHEDULE has begun. It may be sent in any session. */
+  /** Records the outcome of work begun by a WORK or SCHEDULE Acquire. Any session may send it. */
   finish: {
     path: "/lockkeeper.v1.Lockkeeper/Finish" as const,
     requestStream: false as const,
@@ -11881,7 +11940,7 @@ export const LockkeeperService = {
     responseSerialize: (value: FinishResponse): Buffer => Buffer.from(FinishResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): FinishResponse => FinishResponse.decode(value),
   },
-  /** Ends claims that are held. The next in the queue follows. */
+  /** Ends held claims, so that the next waiter is granted. */
   forceRelease: {
     path: "/lockkeeper.v1.Lockkeeper/ForceRelease" as const,
     requestStream: false as const,
@@ -11925,8 +11984,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): ResumeResponse => ResumeResponse.decode(value),
   },
   /**
-   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the permission
-   * `force`, and feature level 4.
+   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the
+   * permission `force`, and feature level 4.
    */
   resize: {
     path: "/lockkeeper.v1.Lockkeeper/Resize" as const,
@@ -11938,7 +11997,7 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): ResizeResponse => ResizeResponse.decode(value),
   },
   /**
-   * Records what an operator has found out about work whose outcome is unknown. Needs the permissions `acquire` and `force`, and
+   * Lets an operator record the outcome of work that is `(unknown)`. Needs the permissions `acquire` and `force`, and
    * feature level 7.
    */
   settle: {
@@ -11950,7 +12009,7 @@ export const LockkeeperService = {
     responseSerialize: (value: SettleResponse): Buffer => Buffer.from(SettleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SettleResponse => SettleResponse.decode(value),
   },
-  /** Makes a run of a schedule pending now. Needs the permission `force`, and feature level 8. */
+  /** Triggers a run of a schedule now. Needs the permission `force`, and feature level 8. */
   runSchedule: {
     path: "/lockkeeper.v1.Lockkeeper/RunSchedule" as const,
     requestStream: false as const,
@@ -11972,7 +12031,10 @@ export const LockkeeperService = {
       Buffer.from(ForgetScheduleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ForgetScheduleResponse => ForgetScheduleResponse.decode(value),
   },
-  /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
+  /**
+   * Expires another client's session now, with all its claims. Needs the permission `admin`. NameState does not list
+   * this.
+   */
   endSession: {
     path: "/lockkeeper.v1.Lockkeeper/EndSession" as const,
     requestStream: false as const,
@@ -11994,7 +12056,10 @@ export const LockkeeperService = {
       Buffer.from(SetResultQuotaResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetResultQuotaResponse => SetResultQuotaResponse.decode(value),
   },
-  /** The ten users that use the most of that quota. A caller without the permission `admin` sees only itself. Linearizable. */
+  /**
+   * Lists the ten largest users of the result quota. A caller without the permission `admin` sees only itself.
+   * Linearizable.
+   */
   listResultUsers: {
     path: "/lockkeeper.v1.Lockkeeper/ListResultUsers" as const,
     requestStream: false as const,
@@ -12007,8 +12072,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): ListResultUsersResponse => ListResultUsersResponse.decode(value),
   },
   /**
-   * Counts or deletes the keys that are done, a page at a time. Their work can then run again. Needs the permission `force` for the
-   * prefix, and feature level 8 to delete.
+   * Counts or deletes finished keys, a page at a time. A deleted key's work can run again. Needs the permission `force`
+   * for the prefix, and feature level 8 to delete.
    */
   forgetResults: {
     path: "/lockkeeper.v1.Lockkeeper/ForgetResults" as const,
@@ -12020,7 +12085,7 @@ export const LockkeeperService = {
       Buffer.from(ForgetResultsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ForgetResultsResponse => ForgetResultsResponse.decode(value),
   },
-  /** Who holds a name and who waits for it. Linearizable. */
+  /** Returns who holds a name and who waits for it. Linearizable. */
   getName: {
     path: "/lockkeeper.v1.Lockkeeper/GetName" as const,
     requestStream: false as const,
@@ -12030,7 +12095,7 @@ export const LockkeeperService = {
     responseSerialize: (value: GetNameResponse): Buffer => Buffer.from(GetNameResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetNameResponse => GetNameResponse.decode(value),
   },
-  /** The names in use, in order, a page at a time. Each page is linearizable. */
+  /** Lists the names in use, in order, a page at a time. Each page is linearizable. */
   listNames: {
     path: "/lockkeeper.v1.Lockkeeper/ListNames" as const,
     requestStream: false as const,
@@ -12040,7 +12105,7 @@ export const LockkeeperService = {
     responseSerialize: (value: ListNamesResponse): Buffer => Buffer.from(ListNamesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListNamesResponse => ListNamesResponse.decode(value),
   },
-  /** All claims on a name that hold it, wait for it, or are members of it, in order, a page at a time. Each page is linearizable. */
+  /** Lists a name's holders, waiters or members in order, a page at a time. Each page is linearizable. */
   listClaims: {
     path: "/lockkeeper.v1.Lockkeeper/ListClaims" as const,
     requestStream: false as const,
@@ -12050,7 +12115,7 @@ export const LockkeeperService = {
     responseSerialize: (value: ListClaimsResponse): Buffer => Buffer.from(ListClaimsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListClaimsResponse => ListClaimsResponse.decode(value),
   },
-  /** The open sessions in the order of their ids, a page at a time. Each page is linearizable. */
+  /** Lists open sessions by id, a page at a time. Each page is linearizable. */
   listSessions: {
     path: "/lockkeeper.v1.Lockkeeper/ListSessions" as const,
     requestStream: false as const,
@@ -12061,7 +12126,7 @@ export const LockkeeperService = {
       Buffer.from(ListSessionsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListSessionsResponse => ListSessionsResponse.decode(value),
   },
-  /** The schedules in the order of their names, a page at a time. Each page is linearizable. GetName has the schedule of one name. */
+  /** Lists schedules by name, a page at a time. Each page is linearizable. GetName returns a single schedule. */
   listSchedules: {
     path: "/lockkeeper.v1.Lockkeeper/ListSchedules" as const,
     requestStream: false as const,
@@ -12072,7 +12137,7 @@ export const LockkeeperService = {
       Buffer.from(ListSchedulesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListSchedulesResponse => ListSchedulesResponse.decode(value),
   },
-  /** The state of a name, and then each change of it, in order and without a gap. */
+  /** Streams a name's state, and then every change, in order and without gaps. */
   watch: {
     path: "/lockkeeper.v1.Lockkeeper/Watch" as const,
     requestStream: false as const,
@@ -12082,7 +12147,7 @@ export const LockkeeperService = {
     responseSerialize: (value: WatchResponse): Buffer => Buffer.from(WatchResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchResponse => WatchResponse.decode(value),
   },
-  /** What this node knows of the cluster. Answered even without a majority. */
+  /** Returns this node's view of the cluster, even without a majority. */
   getStatus: {
     path: "/lockkeeper.v1.Lockkeeper/GetStatus" as const,
     requestStream: false as const,
@@ -12093,9 +12158,9 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): GetStatusResponse => GetStatusResponse.decode(value),
   },
   /**
-   * A backup of the whole state, at least as new as the call. The data of the responses, one after the other, are the file that
-   * `lockkeeper restore` reads. It ends with a SHA-256 of everything before it: a file without that is incomplete.
-   * Refused with BUSY if the node can't finish it: start over at another node.
+   * Streams a backup of the whole state, at least as new as the call. Concatenate the responses' data to get the file
+   * for `lockkeeper restore`. A complete file ends with a SHA-256 of its content. If the node cannot finish, it refuses
+   * with BUSY: start over at another node.
    */
   backup: {
     path: "/lockkeeper.v1.Lockkeeper/Backup" as const,
@@ -12116,7 +12181,7 @@ export const LockkeeperService = {
     responseSerialize: (value: AddMemberResponse): Buffer => Buffer.from(AddMemberResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AddMemberResponse => AddMemberResponse.decode(value),
   },
-  /** Changes the addresses of a member, which may be running or not. */
+  /** Changes the addresses of a member, running or not. */
   updateMember: {
     path: "/lockkeeper.v1.Lockkeeper/UpdateMember" as const,
     requestStream: false as const,
@@ -12161,7 +12226,7 @@ export const LockkeeperService = {
       Buffer.from(TransferLeadershipResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): TransferLeadershipResponse => TransferLeadershipResponse.decode(value),
   },
-  /** The members, and how far the log of each has come. */
+  /** Lists the members and their replication progress. */
   listMembers: {
     path: "/lockkeeper.v1.Lockkeeper/ListMembers" as const,
     requestStream: false as const,
@@ -12195,8 +12260,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): SetAccessPolicyResponse => SetAccessPolicyResponse.decode(value),
   },
   /**
-   * Whether a user may do something while access control is enabled, and which rule decides. Everybody may ask for
-   * themselves.
+   * Tells whether a user may do something when access control is enabled, and which rule decides. Users may always
+   * check themselves.
    */
   checkAccess: {
     path: "/lockkeeper.v1.Lockkeeper/CheckAccess" as const,
@@ -12208,8 +12273,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): CheckAccessResponse => CheckAccessResponse.decode(value),
   },
   /**
-   * Shuts out certificates on all nodes, or admits them again. It is refused with INVALID if it would shut out its caller or a member.
-   * It may be repeated. Needs the permission `admin`, and feature level 5.
+   * Revokes certificates on all nodes, or undoes that. Refused with INVALID if it would lock out the caller or a
+   * member. Idempotent. Needs the permission `admin`, and feature level 5.
    */
   revokeCertificates: {
     path: "/lockkeeper.v1.Lockkeeper/RevokeCertificates" as const,
@@ -12222,7 +12287,7 @@ export const LockkeeperService = {
       Buffer.from(RevokeCertificatesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RevokeCertificatesResponse => RevokeCertificatesResponse.decode(value),
   },
-  /** What is revoked. Linearizable. Needs the permission `admin`. */
+  /** Lists the revocations. Linearizable. Needs the permission `admin`. */
   listRevocations: {
     path: "/lockkeeper.v1.Lockkeeper/ListRevocations" as const,
     requestStream: false as const,
@@ -12234,7 +12299,7 @@ export const LockkeeperService = {
       Buffer.from(ListRevocationsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRevocationsResponse => ListRevocationsResponse.decode(value),
   },
-  /** The configuration, metrics and newest log lines of this node. One call at a time: others are refused with BUSY. */
+  /** Returns this node's configuration, metrics and newest log lines. Concurrent calls are refused with BUSY. */
   getDiagnostics: {
     path: "/lockkeeper.v1.Lockkeeper/GetDiagnostics" as const,
     requestStream: false as const,
@@ -12259,39 +12324,39 @@ export const LockkeeperService = {
 } as const;
 
 export interface LockkeeperServer extends UntypedServiceImplementation {
-  /** The fast path: one stream for one session, with many requests or replies in each frame. See AttachRequest. */
+  /** The fast path: one stream per session, with many requests or replies per frame. See AttachRequest. */
   attach: handleBidiStreamingCall<AttachRequest, AttachResponse>;
   /** Opens a session. */
   openSession: handleUnaryCall<OpenSessionRequest, OpenSessionResponse>;
   /** Renews the session: its TTL starts again. */
   keepAlive: handleUnaryCall<KeepAliveRequest, KeepAliveResponse>;
-  /** Renews up to 1,000 sessions, each as KeepAlive does, at a small part of the cost. */
+  /** Renews up to 1,000 sessions, far more cheaply than separate KeepAlive calls. */
   keepAliveSessions: handleUnaryCall<KeepAliveSessionsRequest, KeepAliveSessionsResponse>;
   /** Ends the session and releases everything it holds. */
   closeSession: handleUnaryCall<CloseSessionRequest, CloseSessionResponse>;
   /**
-   * Waits in the queue of a name, or of several, and returns when the claim is granted.
+   * Waits in the queue of one or more names, and returns when the claim is granted.
    *
-   * The claim keeps its place if the call ends without a reply, even if its client has cancelled it: a node can't tell that from a
-   * broken connection, after which the request is sent again and must find its place. To leave the queue, call Cancel.
+   * The claim keeps its place if the call ends without a reply, even if the client cancelled it. A node cannot tell
+   * that from a broken connection, after which the request is resent. To leave the queue, call Cancel.
    */
   acquire: handleUnaryCall<AcquireRequest, AcquireResponse>;
   /**
-   * Locks the first names of a list that are free now, each as an exclusive claim of its own. It never waits, and passes no waiter.
+   * Locks the first free names of a list, each as a separate exclusive claim. It never waits or overtakes a waiter.
    * Needs feature level 4.
    */
   acquireAny: handleUnaryCall<AcquireAnyRequest, AcquireAnyResponse>;
-  /** Releases a claim that was granted. */
+  /** Releases a granted claim. */
   release: handleUnaryCall<ReleaseRequest, ReleaseResponse>;
   /** Cancels the Acquire or AcquireAny with the same slot and seq, whether it waits, was granted, or has yet to arrive. */
   cancel: handleUnaryCall<CancelRequest, CancelResponse>;
-  /** Replaces the data of a claim that is held. */
+  /** Replaces the data of a held claim. */
   update: handleUnaryCall<UpdateRequest, UpdateResponse>;
   /** Turns an exclusive claim into a shared one, with the same token. */
   downgrade: handleUnaryCall<DowngradeRequest, DowngradeResponse>;
-  /** Records how work has ended that an Acquire in the mode WORK or SCHEDULE has begun. It may be sent in any session. */
+  /** Records the outcome of work begun by a WORK or SCHEDULE Acquire. Any session may send it. */
   finish: handleUnaryCall<FinishRequest, FinishResponse>;
-  /** Ends claims that are held. The next in the queue follows. */
+  /** Ends held claims, so that the next waiter is granted. */
   forceRelease: handleUnaryCall<ForceReleaseRequest, ForceReleaseResponse>;
   /** Asks holders to release. */
   requestRelease: handleUnaryCall<RequestReleaseRequest, RequestReleaseResponse>;
@@ -12300,53 +12365,59 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   /** Ends a suspension. */
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
   /**
-   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the permission
-   * `force`, and feature level 4.
+   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the
+   * permission `force`, and feature level 4.
    */
   resize: handleUnaryCall<ResizeRequest, ResizeResponse>;
   /**
-   * Records what an operator has found out about work whose outcome is unknown. Needs the permissions `acquire` and `force`, and
+   * Lets an operator record the outcome of work that is `(unknown)`. Needs the permissions `acquire` and `force`, and
    * feature level 7.
    */
   settle: handleUnaryCall<SettleRequest, SettleResponse>;
-  /** Makes a run of a schedule pending now. Needs the permission `force`, and feature level 8. */
+  /** Triggers a run of a schedule now. Needs the permission `force`, and feature level 8. */
   runSchedule: handleUnaryCall<RunScheduleRequest, RunScheduleResponse>;
   /** Deletes the record of a schedule. Needs the permission `force`, and feature level 8. */
   forgetSchedule: handleUnaryCall<ForgetScheduleRequest, ForgetScheduleResponse>;
-  /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
+  /**
+   * Expires another client's session now, with all its claims. Needs the permission `admin`. NameState does not list
+   * this.
+   */
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
   /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
   setResultQuota: handleUnaryCall<SetResultQuotaRequest, SetResultQuotaResponse>;
-  /** The ten users that use the most of that quota. A caller without the permission `admin` sees only itself. Linearizable. */
+  /**
+   * Lists the ten largest users of the result quota. A caller without the permission `admin` sees only itself.
+   * Linearizable.
+   */
   listResultUsers: handleUnaryCall<ListResultUsersRequest, ListResultUsersResponse>;
   /**
-   * Counts or deletes the keys that are done, a page at a time. Their work can then run again. Needs the permission `force` for the
-   * prefix, and feature level 8 to delete.
+   * Counts or deletes finished keys, a page at a time. A deleted key's work can run again. Needs the permission `force`
+   * for the prefix, and feature level 8 to delete.
    */
   forgetResults: handleUnaryCall<ForgetResultsRequest, ForgetResultsResponse>;
-  /** Who holds a name and who waits for it. Linearizable. */
+  /** Returns who holds a name and who waits for it. Linearizable. */
   getName: handleUnaryCall<GetNameRequest, GetNameResponse>;
-  /** The names in use, in order, a page at a time. Each page is linearizable. */
+  /** Lists the names in use, in order, a page at a time. Each page is linearizable. */
   listNames: handleUnaryCall<ListNamesRequest, ListNamesResponse>;
-  /** All claims on a name that hold it, wait for it, or are members of it, in order, a page at a time. Each page is linearizable. */
+  /** Lists a name's holders, waiters or members in order, a page at a time. Each page is linearizable. */
   listClaims: handleUnaryCall<ListClaimsRequest, ListClaimsResponse>;
-  /** The open sessions in the order of their ids, a page at a time. Each page is linearizable. */
+  /** Lists open sessions by id, a page at a time. Each page is linearizable. */
   listSessions: handleUnaryCall<ListSessionsRequest, ListSessionsResponse>;
-  /** The schedules in the order of their names, a page at a time. Each page is linearizable. GetName has the schedule of one name. */
+  /** Lists schedules by name, a page at a time. Each page is linearizable. GetName returns a single schedule. */
   listSchedules: handleUnaryCall<ListSchedulesRequest, ListSchedulesResponse>;
-  /** The state of a name, and then each change of it, in order and without a gap. */
+  /** Streams a name's state, and then every change, in order and without gaps. */
   watch: handleServerStreamingCall<WatchRequest, WatchResponse>;
-  /** What this node knows of the cluster. Answered even without a majority. */
+  /** Returns this node's view of the cluster, even without a majority. */
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
   /**
-   * A backup of the whole state, at least as new as the call. The data of the responses, one after the other, are the file that
-   * `lockkeeper restore` reads. It ends with a SHA-256 of everything before it: a file without that is incomplete.
-   * Refused with BUSY if the node can't finish it: start over at another node.
+   * Streams a backup of the whole state, at least as new as the call. Concatenate the responses' data to get the file
+   * for `lockkeeper restore`. A complete file ends with a SHA-256 of its content. If the node cannot finish, it refuses
+   * with BUSY: start over at another node.
    */
   backup: handleServerStreamingCall<BackupRequest, BackupResponse>;
   /** Adds a node as a learner, which receives the log and has no vote. Start the node first. */
   addMember: handleUnaryCall<AddMemberRequest, AddMemberResponse>;
-  /** Changes the addresses of a member, which may be running or not. */
+  /** Changes the addresses of a member, running or not. */
   updateMember: handleUnaryCall<UpdateMemberRequest, UpdateMemberResponse>;
   /** Gives a learner a vote. Refused with NOT_READY until it has caught up. */
   promoteMember: handleUnaryCall<PromoteMemberRequest, PromoteMemberResponse>;
@@ -12354,24 +12425,24 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   removeMember: handleUnaryCall<RemoveMemberRequest, RemoveMemberResponse>;
   /** Makes another voter the leader, without an election timeout. */
   transferLeadership: handleUnaryCall<TransferLeadershipRequest, TransferLeadershipResponse>;
-  /** The members, and how far the log of each has come. */
+  /** Lists the members and their replication progress. */
   listMembers: handleUnaryCall<ListMembersRequest, ListMembersResponse>;
   getAccessPolicy: handleUnaryCall<GetAccessPolicyRequest, GetAccessPolicyResponse>;
   /** Replaces the policy. */
   setAccessPolicy: handleUnaryCall<SetAccessPolicyRequest, SetAccessPolicyResponse>;
   /**
-   * Whether a user may do something while access control is enabled, and which rule decides. Everybody may ask for
-   * themselves.
+   * Tells whether a user may do something when access control is enabled, and which rule decides. Users may always
+   * check themselves.
    */
   checkAccess: handleUnaryCall<CheckAccessRequest, CheckAccessResponse>;
   /**
-   * Shuts out certificates on all nodes, or admits them again. It is refused with INVALID if it would shut out its caller or a member.
-   * It may be repeated. Needs the permission `admin`, and feature level 5.
+   * Revokes certificates on all nodes, or undoes that. Refused with INVALID if it would lock out the caller or a
+   * member. Idempotent. Needs the permission `admin`, and feature level 5.
    */
   revokeCertificates: handleUnaryCall<RevokeCertificatesRequest, RevokeCertificatesResponse>;
-  /** What is revoked. Linearizable. Needs the permission `admin`. */
+  /** Lists the revocations. Linearizable. Needs the permission `admin`. */
   listRevocations: handleUnaryCall<ListRevocationsRequest, ListRevocationsResponse>;
-  /** The configuration, metrics and newest log lines of this node. One call at a time: others are refused with BUSY. */
+  /** Returns this node's configuration, metrics and newest log lines. Concurrent calls are refused with BUSY. */
   getDiagnostics: handleUnaryCall<GetDiagnosticsRequest, GetDiagnosticsResponse>;
   /** Changes the log level of this node until it is restarted. */
   setLogLevel: handleUnaryCall<SetLogLevelRequest, SetLogLevelResponse>;

@@ -7,6 +7,7 @@ package lockkeeper;
  *
  * @hidden
  */
+@SuppressWarnings("InvalidBlockTag") // Javadoc allows the tag on a class.
 public final class Internals {
   private Internals() {}
 
