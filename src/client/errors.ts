@@ -60,7 +60,10 @@ export class DeadlockError extends RefusedError {
 }
 shareClass(DeadlockError, 'DeadlockError')
 
-/** A hint for error messages. A full node cannot give a reason over gRPC or before the TLS handshake. */
+/**
+ * A hint for error messages. A node at its connection limit cannot say so over gRPC or before the TLS
+ * handshake.
+ */
 export const MAY_BE_FULL = 'a node also closes new connections when it is full'
 
 /** One node did not reply: the connection failed or broke, or the reply took too long. */

@@ -393,7 +393,8 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` whenever an acquire of any kind succeeds or fails. Returns a function that removes it.
+   * Calls `listener` whenever an acquire other than an upgrade succeeds or fails. Returns a function that
+   * removes it.
    */
   onAcquire(listener: (event: AcquireEvent) => void): () => void {
     this.#acquireListeners.all.add(listener)

@@ -39,8 +39,8 @@ export interface ConnectOptions {
   readonly connectTimeoutMs?: number
   /**
    * The time that work gets to stop, in ms: a handle becomes `lost` this long before the cluster could grant
-   * its lock to somebody else. The default is 5 % of the TTL, and at least 50 ms. The value is kept between 1
-   * ms + 0.1 % of the TTL and a third of the TTL. See `Lease`.
+   * its lock to somebody else. The default is 5 % of the TTL, and at least 50 ms. The minimum is 1 ms + 0.1 %
+   * of the TTL, and the maximum a third of the TTL.
    */
   readonly lostMarginMs?: number
   /**
@@ -50,9 +50,9 @@ export interface ConnectOptions {
    */
   readonly maxStallMs?: number
   /**
-   * Called for each acquire to get its span, as a [W3C `traceparent`](https://www.w3.org/TR/trace-context/).
-   * Clients that wait for the claim see it in `AcquireEvent.blockedBy`. With OpenTelemetry, give the
-   * `traceParent` of `lockkeeper/opentelemetry`.
+   * Called for each acquire except an upgrade, to get its span as a [W3C
+   * `traceparent`](https://www.w3.org/TR/trace-context/). Clients that wait for the claim see it in
+   * `AcquireEvent.blockedBy`. With OpenTelemetry, give the `traceParent` of `lockkeeper/opentelemetry`.
    */
   readonly traceParent?: () => string | undefined
   /**

@@ -45,8 +45,8 @@ export function withOutcome<E>(error: E, outcome: Outcome, result?: unknown): E 
 }
 
 /**
- * Marks an error that the user's work has thrown as `unknown`. Its original outcome describes only one step
- * of that work, and moves to `innerOutcome`.
+ * Sets the outcome of an error from the user's work to `unknown`. Its original outcome describes only one
+ * step of that work, and moves to `innerOutcome`.
  */
 export function thrownByWork<E>(error: E): E {
   if (!isReport(error)) return error
@@ -62,8 +62,8 @@ export function mayHaveTakenEffect(error: unknown): boolean {
 }
 
 /**
- * Returns the error for an aborted wait. That is the signal's reason, unless the reason reports that another
- * call may have taken effect.
+ * Returns the signal's reason as the error of an aborted wait. A reason that reports a possible effect is
+ * replaced, because the wait itself had none.
  */
 export function abortErrorOf({ reason }: AbortSignal): unknown {
   if (!mayHaveTakenEffect(reason)) return reason

@@ -71,7 +71,10 @@ export interface Ports {
 
 export interface BackgroundRenewal {
   learn(route: RouteNews): void
-  /** Called when the session asks for a claim, because the program may block as soon as it is granted. */
+  /**
+   * Called when the session asks for a claim, so that the renewer has a fresh token before the program can
+   * block.
+   */
   onClaim?(): void
   stop(): void
 }
@@ -124,8 +127,8 @@ export interface Link {
   /** Ends the stream. No handler is called afterwards. */
   close(): void
   /**
-   * Returns a channel for batched renewals, after the welcome. Without one, the session is renewed on this
-   * stream.
+   * Returns a channel for batched renewals; call it after the welcome. Without a channel, the session is
+   * renewed on this stream.
    */
   renewalChannel?(): RenewalChannel | undefined
 }

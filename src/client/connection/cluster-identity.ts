@@ -30,7 +30,10 @@ export function otherCluster(
   )
 }
 
-/** Rewords a `WRONG_CLUSTER` refusal, whose own message would blame the addresses that the user gave. */
+/**
+ * Rewords a `WRONG_CLUSTER` refusal from a learned address. The node's own message would blame the user's
+ * addresses.
+ */
 export function wrongCluster(expected: KnownCluster, refusal: RefusedError): UnreachableError {
   return new UnreachableError(
     `another cluster answers at this address, which was learned from the cluster '${expected.clusterId}': ${refusal.message}`,
@@ -38,8 +41,8 @@ export function wrongCluster(expected: KnownCluster, refusal: RefusedError): Unr
 }
 
 /**
- * Resolves with the cluster in a node's status, or with undefined if the node refuses the call for good.
- * Rejects after a transient failure.
+ * Resolves with the cluster that a node's status names, or with undefined after a final refusal. Rejects
+ * after a transient failure.
  */
 export function identityIn(
   status: Promise<Pick<GetStatusResponse, 'clusterId' | 'topology'>>,

@@ -39,8 +39,8 @@ export function isGrpc(given: string | undefined): boolean {
 }
 
 /**
- * Returns the given token, or the environment's. A blank token is kept, so that it is refused instead of
- * meaning "no token".
+ * Returns the given token, or the environment's. A whitespace-only token is not trimmed, because '' would
+ * mean "no token".
  */
 export function bearerTokenOf(given: BearerToken | undefined): BearerToken {
   if (typeof given === 'function') return async () => plainToken(await given())

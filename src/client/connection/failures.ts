@@ -23,7 +23,7 @@ export class Failures {
     const before = this.#tried.get(address)
     const attempts = (before?.attempts ?? 0) + 1
     const { message, code } = toTransient(error)
-    // A certificate problem or a full node explains more than a later timeout, so keep the earlier message.
+    // Keep an earlier message about a certificate or a full node, because it explains more than a timeout.
     const hidesCause =
       error instanceof NoReplyError &&
       ['certificate', MAY_BE_FULL].some((cause) => before?.problem.includes(cause))

@@ -9,10 +9,10 @@ import { CLOSED_AT_ONCE, wrongPortProblem } from './problems.js'
 import type { CallTransport, Destination } from './transport.js'
 
 /**
- * Connects, and detects the server's protocol. No request is sent before that, so a fallback to gRPC repeats
- * none, and no token goes to a server of another protocol.
+ * Connects, and detects the server's protocol. No request is sent until then, so falling back to gRPC never
+ * repeats one.
  *
- * Pass the message of a rejection to `explained`. Do not abort `signal` after this has resolved.
+ * If this rejects, pass the error's message to `explained`. Do not abort `signal` after this has resolved.
  */
 export async function openTransport(
   destination: Destination,

@@ -30,7 +30,6 @@ export interface ConnectorSettings {
   readonly isGrpcForced: boolean
 }
 
-/** Calls nodes over the network, in the native protocol or in gRPC. */
 export class NodeConnector implements Connector {
   readonly #settings: ConnectorSettings
   readonly #owner: CallOwner
@@ -44,8 +43,7 @@ export class NodeConnector implements Connector {
   }
 
   attach(address: string, { onFrame, onClosed }: LinkHandlers): Link {
-    // A session that is already attached at this address wants a different node behind it, so force a new
-    // connection.
+    // A second attach at the same address is looking for another node behind it, so force a new connection.
     for (const { method, connection } of this.#owner.calls)
       if (method === 'attach' && connection.destination.address === address) connection.retire()
     const connection = this.#connectionTo(address)

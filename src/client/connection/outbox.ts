@@ -4,11 +4,11 @@ import { operationTraitsOf, textLengthOf } from '../../protocol/operations.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RefusedError } from '../errors.js'
 
-/** The most names in one request. The other half of the field limit is left for other fields. */
+/** The most names in one request: half the limit on fields, which leaves room for the other fields. */
 const NAMES_MAX = REQUEST_LIMITS.fieldsMax / 2
 /**
- * The size at which a batch of requests is split into frames. Frames are small, because sessions share
- * connections, and a node limits its buffer for each connection.
+ * The size at which a batch is split into frames. It is small, because all sessions on a connection share one
+ * limited buffer in the node.
  */
 const FRAME_BYTES = 128 * 1024
 

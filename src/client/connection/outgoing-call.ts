@@ -22,7 +22,7 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1
 /** The protobuf tag of `AttachResponse.topology`. */
 const TOPOLOGY_TAG = (3 << 3) | 2
 
-/** No handler is called synchronously by a method of the call, except `onEnd` by `fail`. */
+/** The call's methods never call a handler synchronously, except that `fail` calls `onEnd`. */
 export interface CallHandlers<M extends CallName> {
   onResponse(response: ResponseOf<M>): void
   /** Called once, unless the call was closed first. `problem` is undefined on success. */
@@ -151,8 +151,8 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     if (problem === undefined) return this.#finish()?.onEnd(undefined)
     if (this.#isOfReplacedKey(problem)) return this.onEnd(new UnreachableError(problem.message))
     const isOfNode = problem instanceof UnreachableError || isTransient(problem)
-    // Retire the connection, so that the next one may reach another node. That cannot help if the cluster's
-    // session budget is used up. Released clients match this text, so nodes must keep it.
+    // Retire the connection, so that a retry may reach another node, unless the whole cluster has too many
+    // sessions. Released clients match this text, so nodes must keep it.
     if (isOfNode && !problem.message.includes(SESSION_BUDGET_SETTING)) this.connection.retire()
     const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
     this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))
@@ -184,16 +184,16 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     this.#handlers = this.#opened = this.#early = undefined
     this.#deadline?.timer.cancel()
     this.#owner.calls.delete(this)
-    // Only a session's connection lingers. After other calls, a new connection is better, as it may reach
-    // another node.
+    // Only a session's connection stays open while unused. Other calls prefer a new connection, which may
+    // reach another node.
     this.connection.remove(this, this.method === 'attach' && this.#isAnswered)
     return handlers
   }
 }
 
 /**
- * Returns a channel that renews sessions with the token of their streams. When that token expires, the node
- * ends the streams, and they reattach with a new one.
+ * Returns a channel that renews sessions with the bearer token of their streams. It needs no refresh, because
+ * the node ends the streams when the token expires.
  */
 function renewalChannelOf(connection: SharedConnection, authorization: string): RenewalChannel {
   const certificate = connection.destination.credentials?.chain?.certificates[0]

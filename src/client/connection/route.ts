@@ -6,9 +6,12 @@ import { identityOf, otherCluster } from './cluster-identity.js'
 interface StatusMembers {
   readonly cluster: KnownCluster
   readonly addresses: readonly string[]
-  /** The address that gave this status, which is used until it fails. */
+  /** The address that returned this status. It is preferred until it fails. */
   via: string | undefined
-  /** True if the next attempt goes to one of `addresses`. They alternate with the other known addresses. */
+  /**
+   * True if the next attempt goes to one of `addresses`. Attempts alternate between this list and the other
+   * known addresses.
+   */
   isTheirTurn: boolean
 }
 
@@ -29,7 +32,7 @@ export class Route {
   /** The sequence number of the last attempt at each address. */
   readonly #triedAt = new Map<string, number>()
   #attempts = 0
-  /** True if the current leader has failed since it was last reached. */
+  /** True if the last attempt to use the current leader failed. */
   #leaderFailed = false
   readonly #tried = new Map<string, Tried>()
   /** The address from which the topology came; '' if it is not known. */
@@ -58,8 +61,8 @@ export class Route {
   }
 
   /**
-   * Records the members in a node's status. Ignores a status of another cluster, and prefers an earlier
-   * status to one without a leader.
+   * Records the members in a node's status. Ignores a status from another cluster, and a leaderless one if an
+   * earlier status is recorded.
    */
   learnStatus(status: Pick<GetStatusResponse, 'clusterId' | 'topology'>, via: string): void {
     const { leaderId = 0, members = [] } = status.topology ?? {}

@@ -4,7 +4,7 @@ import type { KnownCluster, Problem } from '../ports.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
 
-/** The most streams and calls on one connection. A node allows four times as many. */
+/** The most streams and calls on one connection, well below a node's limit. */
 const USERS_MAX = 1_000
 /**
  * The timeout of the handshake. Without it, overlapping calls could keep a stuck handshake alive for ever.
@@ -52,8 +52,8 @@ export class SharedConnection {
   }
 
   /**
-   * True if the connection can take another user. An unused one is judged by the clock, because its linger
-   * timer stops while the machine is suspended.
+   * True if the connection can take another user. For an unused connection this reads the clock, because its
+   * linger timer stops while the machine is suspended.
    */
   get hasRoom(): boolean {
     if (this.#unusedSinceMs !== undefined) return this.environment.nowMs() - this.#unusedSinceMs < LINGER_MS

@@ -18,7 +18,7 @@ import { digestOf } from './fingerprints.js'
 
 const DELAY_MS = 1_000
 /**
- * Errors that only delay a job, because they say nothing about it. After `CLOSED`, another worker takes over.
+ * Error codes that are not the job's fault, and so only delay it. After `CLOSED`, another worker takes over.
  */
 const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPIRED', 'CLOSED']
 const OTHER_JOB =
@@ -38,7 +38,10 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
    * the job calls `updateData`.
    */
   readonly fingerprint?: (message: Message) => string
-  /** Called if a message was handled, but its result could not be stored. `console.error` by default. */
+  /**
+   * Called if a message was handled, but its claim was lost or its result could not be stored.
+   * `console.error` by default.
+   */
   readonly onError?: (error: unknown) => void
 }
 
@@ -46,13 +49,12 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
  * Wraps the handler of a queue that delivers at least once, such as a BullMQ processor. A duplicate waits for
  * the first delivery and gets its result.
  *
- * Resolves whenever the message has been handled, so that it is acknowledged. The value is `undefined` if the
- * result cannot be stored. Otherwise it rejects as `keeper.once()` does. After the outcome `notDone`, have
- * the message redelivered. After a `NoResultError`, no delivery runs until the key is settled, so move the
- * message to a dead-letter queue.
+ * Resolves whenever the message has been handled, with `undefined` if the result cannot be stored. Otherwise
+ * it rejects as `keeper.once()` does. After the outcome `notDone`, have the message redelivered. After a
+ * `NoResultError`, no delivery runs until the key is settled, so move the message to a dead-letter queue.
  *
  * A BullMQ job fails without retries if its key has an unknown outcome or belongs to another job. It is
- * delayed if an outage keeps it from starting, or if it gives up at a shutdown and may run again.
+ * delayed if an outage keeps it from starting, or if a shutdown stops it and it is safe to repeat.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
@@ -172,8 +174,8 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
 }
 
 /**
- * Delays a job that gives up at a shutdown, so that another worker restarts it. Call this inside the work, so
- * that the closing keeper waits for it.
+ * Delays a job that a shutdown has aborted, so that another worker restarts it. Call this inside the work, so
+ * that the closing keeper waits for the delay to be stored.
  */
 async function delayIfGivenUp<T>(
   handle: () => T | Promise<T>,
@@ -198,7 +200,10 @@ function isTemporary(error: unknown): boolean {
   return isOutage(error) || (error instanceof LockkeeperError && TEMPORARY.includes(error.code))
 }
 
-/** BullMQ recognizes its DelayedError by name, and leaves the job where it is. */
+/**
+ * Delays the job, and rejects with a DelayedError, which BullMQ recognizes by name and does not count as a
+ * failure.
+ */
 async function delayJob(
   job: BullmqJob,
   workerToken: string | undefined,

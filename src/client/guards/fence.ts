@@ -46,10 +46,11 @@ export const FENCE_BYTES_MAX = 512 + 16
 /**
  * The keys under which a store keeps the tokens of one lock or permit.
  *
- * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. The SQL procedure knows only that key,
- * so every holder raises it. Locks and permits also have one key each, and ignore a token that the other kind
- * stored under `name`. A token that matches neither key came from the procedure and counts for both kinds, so
- * a holder copies it to `other` before overwriting it.
+ * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. To tell them apart, each kind also has
+ * its own key, and ignores a token that the other kind stored under `name`.
+ *
+ * The stored procedure in clients/sql knows only `name`, so every holder raises that key too. A token that
+ * the procedure stored counts for both kinds, so a holder copies it to `other` before overwriting it.
  */
 export interface Fence {
   readonly name: string
@@ -57,7 +58,10 @@ export interface Fence {
   readonly kinds?: { readonly own: string; readonly other: string }
 }
 
-/** Names a hook that `provesFenced` adds to its locks. Guards await the hook before they use the resource. */
+/**
+ * The key of a hook that the test helper `provesFenced` adds to its locks. Guards await it before they use
+ * the resource.
+ */
 export const BEFORE_GUARD: unique symbol = Symbol.for('lockkeeper.beforeGuard')
 
 export function beforeGuard(claim: FencedClaim): Promise<void> | undefined {
@@ -65,8 +69,8 @@ export function beforeGuard(claim: FencedClaim): Promise<void> | undefined {
 }
 
 /**
- * Returns one fence per name, or for a semaphore per permit, because permit holders write concurrently. The
- * fences are sorted to avoid deadlocks.
+ * Returns one fence per name, sorted to avoid deadlocks. A semaphore has one per permit, because its holders
+ * write concurrently.
  *
  * @throws RefusedError `INVALID` if `claim` is not a claim; LockLostError if it is known to be lost
  */

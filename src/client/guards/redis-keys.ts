@@ -51,8 +51,8 @@ export class RedisKeyFinder {
   }
 
   /**
-   * Redis returns the keys, not their positions. If a value equals a key, this replaces each candidate with a
-   * marker and asks again.
+   * Asks Redis for the keys, and finds their positions. If a value equals a key, it replaces each candidate
+   * with a marker and asks again.
    */
   async #askAbout(command: readonly string[]): Promise<number[]> {
     const keys = await this.#keysOf(command)

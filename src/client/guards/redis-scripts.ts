@@ -3,15 +3,15 @@
  *
  * A client may resend a command after a lost reply, at any later time. So each call has a record: a key that
  * the guard creates before the call and deletes afterwards. The call runs only while its record is `OPEN`,
- * and stores its result there. An expired record therefore never allows a second effect.
+ * and stores its result there. So a resent call never runs twice, even if its record is gone.
  *
- * An open record has no TTL, because a full Redis evicts keys with a TTL first. Instead, the open records of
- * a name are listed by age, and later calls delete those that crashed clients left. The list is optional,
- * because the Redis user may lack the permission to write it.
+ * An open record has no TTL, because a full Redis evicts keys with a TTL first. Instead, open records are
+ * listed by age, and later calls delete those that crashed clients left. Errors in writing the list are
+ * ignored, because the Redis user may lack the permission.
  *
- * A full Redis refuses a script's `set`, unless the script has already written. A holder must still be able
- * to read and free memory, so a `del` precedes the `set` of a record. It never precedes the work, which could
- * then exceed the memory limit.
+ * A full Redis refuses a script's `set`, unless the script has already written. So a `del` precedes the `set`
+ * of a record, which lets a holder still read and free memory. No `del` precedes the work, which could
+ * otherwise exceed the memory limit.
  */
 
 const OPEN = 'open'
@@ -42,7 +42,7 @@ redis.pcall('zrem', KEYS[2], KEYS[1])
 return state == '${OPEN}' and 1 or 0`
 
 /**
- * Stores the token, or returns the number of the fence that refuses it. It pops its own keys and arguments
+ * Stores the token, or returns the position of a fence with a greater one. It pops its own keys and arguments
  * off KEYS and ARGV, so that the work sees only the caller's. `Fence` explains fences with three keys.
  */
 const CHECK = `local token, sizes, fences = table.remove(ARGV), table.remove(ARGV), {}

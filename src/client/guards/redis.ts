@@ -49,7 +49,7 @@ export class RedisGuard implements FenceStore {
   readonly #keyPrefix: string
   readonly #finder: RedisKeyFinder
   /**
-   * Keeps the commands of a claim in order. Maps its first fence to a promise that resolves when its latest
+   * Keeps a claim's commands in order. The key is its first fence, and the promise resolves when its latest
    * command is sent.
    */
   readonly #sent = new Map<string, Promise<unknown>>()
@@ -111,7 +111,8 @@ export class RedisGuard implements FenceStore {
       return this.#command(guarded(script), input, fences, claim.token, record)
     }).catch(async (error) => {
       const deleted = opened.then(deleteRecord, ignore)
-      // The refusal may be for a resent command. Only the record shows whether the original ran.
+      // Redis may have refused only a resent copy of the command, so the record must show that the original
+      // never ran.
       return explain(error, !isPrepared || (isNotRun(error) && String(await deleted) === '1'))
     })
     void deleteRecord()

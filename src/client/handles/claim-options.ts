@@ -52,8 +52,8 @@ export type ScopedRequest = AcquireRequest & {
   purpose?: ClaimPurpose
   origin?: LockOrigin
   /**
-   * Called if the cluster may count the work as begun although the caller never got the claim. `afterSession`
-   * is the session that made the request, and `answered` resolves when that request has ended.
+   * Records that the work never began, if the cluster may have granted a claim that the caller never got.
+   * `afterSession` is the requesting session, and `answered` resolves when its request has ended.
    */
   withdraw?: (afterSession: number, answered?: Promise<unknown>) => void
   /** Called with each report from the cluster while an offer to run a scheduled job waits. */

@@ -7,15 +7,15 @@ import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 export type ClaimPurpose = 'lock' | 'leadership' | 'membership' | 'key' | 'strictKey' | 'run'
 
 /**
- * A function that runs under a lock and has asked for another claim. It does not refer to the lock itself,
- * which would keep a chain of earlier locks in memory.
+ * A function that runs under a lock and has asked for another claim. It keeps only the token, because a
+ * reference would keep a chain of earlier locks in memory.
  */
 interface Taker {
   readonly token: number
   readonly isRunning: boolean
 }
 
-/** The functions under locks from which a claim was requested. They may have returned since. */
+/** The functions that were running under locks when a claim was requested. They may have returned since. */
 export type LockOrigin = readonly Taker[] | undefined
 
 export interface WantedClaim {

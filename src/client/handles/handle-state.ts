@@ -11,8 +11,8 @@
 export type HandleState = 'live' | 'releasing' | 'kept' | 'keptReleasing' | 'cutOff' | 'released' | 'lost'
 
 /**
- * What can happen to a handle. A release without effects cannot be refused, so it counts as `confirm`.
- * `abort` and `close` are the steps of a shutdown.
+ * What can happen to a handle. `release` is a release with `ReleaseEffects`; a plain one cannot be refused,
+ * so it is `confirm` at once. `abort` and `close` are the steps of a shutdown.
  */
 export type HandleEvent = 'release' | 'confirm' | 'refuse' | 'lose' | 'abort' | 'close'
 

@@ -82,8 +82,8 @@ export interface HandleSession {
   release(held: HeldClaim, effects?: ReleaseEffects, onSlow?: () => void): Promise<ReleaseOutcome>
   releaseLeaving(held: HeldClaim, cooldownMs: number): Promise<boolean>
   /**
-   * Releases the claim without waiting for the reply. Returns false, and does nothing, if the caller has to
-   * wait.
+   * Releases the claim without waiting for the reply. Returns false, and does nothing, if that is not
+   * possible.
    */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
   handlesOf(held: HeldClaim): readonly HeldClaim[]
@@ -242,8 +242,8 @@ export class HeldClaim implements Held {
       const isLost = this.#state === 'lost'
       const isUnknown = !this.#isLossKnown
       const outcome = await this.endScope()
-      // A session that was lost only during the release still protected the whole block, so it causes no
-      // warning.
+      // Do not warn if the session was lost only during the release, because the lock still covered the whole
+      // block.
       const wasTaken = outcome === 'lost' && this.session.leaseState() !== 'lost'
       if (isUnreleased && isUnknown && (isLost || wasTaken)) this.#warnOfLoss()
     }
@@ -315,10 +315,7 @@ export class HeldClaim implements Held {
     if (maxHoldMs !== undefined) this.#limit = this.startLimit(maxHoldMs, () => this.endOverdue(maxHoldMs))
   }
 
-  /**
-   * Starts a time limit on this hold. If the event loop is blocked past the limit, the session is left to
-   * expire.
-   */
+  /** Starts a time limit on this hold. The renewer thread does not renew the session beyond it. */
   startLimit(maxMs: number, onReached: () => void): HoldLimit {
     return new HoldLimit(this.session.limits, maxMs, onReached)
   }
@@ -356,8 +353,8 @@ export class HeldClaim implements Held {
   }
 
   /**
-   * True if this handle belongs to the work under one of `tokens`: it has such a token, or that work has
-   * acquired it and runs no callback under it.
+   * True if this handle belongs to the work under one of `tokens`. Either it has one of them, or that work
+   * acquired it and it has no callback of its own.
    */
   belongsTo(tokens: readonly number[]): boolean {
     if (tokens.includes(this.token)) return true
@@ -373,8 +370,8 @@ export class HeldClaim implements Held {
   beforeCutOff(): void {}
 
   /**
-   * Releases the claim with a cooldown that closing the keeper cannot cancel. Resolves with false if the
-   * session was left to expire instead. Never rejects.
+   * Releases the claim with a cooldown, which `close()` waits for. Resolves with false if the session was
+   * left to expire instead. Never rejects.
    */
   releaseLeaving(cooldownMs: number): Promise<boolean> {
     return this.session.releaseLeaving(this, cooldownMs)

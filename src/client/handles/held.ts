@@ -6,13 +6,13 @@ import type { LeaseState } from '../renewal/lease.js'
  * - `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive.
  * - `unsure`: it is still held, but will be lost soon unless a renewal is acknowledged.
  * - `lost`: somebody else may hold it.
- * - `released`: this program has released it.
+ * - `released`: this program has released it, or closed its keeper.
  */
 export type LockState = LeaseState | 'released'
 
 /**
- * The outcome is `lost` if the handle no longer held the claim, or no node could confirm the release. The
- * next holder is not affected.
+ * The result of a release. It is `lost` if the claim was already gone, or no node confirmed the release. A
+ * later holder is never affected.
  */
 export type ReleaseOutcome = 'released' | 'lost'
 
@@ -43,7 +43,10 @@ export interface Held extends AsyncDisposable {
    * delays the abort, so call `assertHeld()` before an important write.
    */
   readonly signal: AbortSignal
-  /** @throws LockLostError unless the state is `held` or `unsure` */
+  /**
+   * Throws unless the state is `held` or `unsure`: a `LockLostError`, or a `KeeperClosedError` if closing the
+   * keeper ended the handle.
+   */
   assertHeld(): void
   /** Calls `listener` with each new state. Returns a function that removes it. */
   onStateChange(listener: (state: LockState) => void): () => void

@@ -79,7 +79,7 @@ export function currentLock(name?: string): CurrentLock | undefined {
 /**
  * Checks the lock with this name, or all locks that the caller runs under. Returns `currentLock(name)`.
  *
- * @throws LockLostError if one was lost or released
+ * @throws LockLostError if one was lost or released; KeeperClosedError if its keeper was closed
  * @throws LockkeeperError `NOT_HELD` if the caller runs under no such lock
  */
 export function assertHeld(name?: string): CurrentLock {

@@ -27,5 +27,5 @@ export function isRecorded(result: OperationResponse): boolean {
   return result.$case === 'finish' && result.value.recorded
 }
 
-/** Called when a request times out, with its last transient refusal if that is recent. */
+/** Called when a request times out. `refusal` is the request's last transient refusal, if it was recent. */
 export type OnLimit = (refusal: RefusedError | undefined) => void

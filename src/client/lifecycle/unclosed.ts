@@ -3,7 +3,7 @@ import type { Keeper } from '../keeper.js'
 
 const CHECK_MS = 2_000
 /**
- * This many checks in a row must find the process idle, because Node.js does not list work in its thread
+ * This many checks in a row must find the process idle, because a check cannot see work in Node's thread
  * pool.
  */
 const IDLE_CHECKS = 3
@@ -19,7 +19,7 @@ let timer: NodeJS.Timeout | undefined
 export function warnIfNeverClosed(keeper: Keeper): void {
   if (keepers.size === 0) startChecking()
   keepers.add(keeper)
-  // Forget a keeper whose session has ended, so that it can be garbage collected.
+  // Forget the keeper when its session ends, so that it can be garbage collected.
   const stopListening = keeper.onEvent(({ kind }) => {
     if (kind !== 'closed' && kind !== 'lost') return
     stopListening()

@@ -1,8 +1,8 @@
 /**
- * Proves that one function awaits another. The async context cannot, because it says only where a call came
- * from. An async stack trace lists the functions that await the running one
- * (https://v8.dev/docs/stack-trace-api). The trace ends at a callback or at a promise with several consumers,
- * so it can miss a wait, but never invents one.
+ * Proves that one function awaits another, by reading the async stack trace
+ * (https://v8.dev/docs/stack-trace-api). The async context would only show where a call was started. The
+ * trace ends at a callback or at a promise with several consumers, so it can miss a wait, but never invents
+ * one.
  */
 import { randomUUID } from 'node:crypto'
 import { runInThisContext } from 'node:vm'
@@ -11,7 +11,9 @@ import { afterMicrotasks } from '../time/microtasks.js'
 /** A function with a unique name, which can be recognized in a stack trace. */
 export class AwaitingFrame {
   readonly name = `lend_${randomUUID().replaceAll('-', '')}`
-  /** Bun takes a frame's name only from the source text, so the function is compiled there. */
+  /**
+   * Bun ignores an assigned function name in stack traces, so for Bun the name is compiled into the source.
+   */
   readonly run: (work: () => unknown) => Promise<unknown> =
     'bun' in process.versions
       ? runInThisContext(`(async function ${this.name}(work) { return await work() })`)

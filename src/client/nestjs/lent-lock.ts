@@ -49,7 +49,7 @@ export class LentLock {
     }
   }
 
-  /** Resolves when all earlier turns have been disposed of. */
+  /** Resolves when all earlier borrowers have finished. Dispose of the result to admit the next. */
   takeTurn(): Promise<Disposable> {
     const earlier = this.#last
     return new Promise((begin) => {

@@ -28,8 +28,8 @@ export class KeeperLifecycle implements OnApplicationBootstrap, OnModuleDestroy,
   }
 
   onApplicationBootstrap(): void {
-    // Expect failures from the first signal on, because other modules close their pools before any of our
-    // shutdown hooks runs.
+    // Tell the keeper at the first signal that work may start failing, because other modules close their
+    // database pools before our shutdown hooks run.
     this.#stopWatching = watchSignals(() => shutdownOf(this.#keeper)?.expectFailures())
     // The same instance may be registered under several injection tokens.
     const seen = new Set<unknown>()

@@ -9,9 +9,8 @@ type LockNames = string | readonly string[]
 
 export interface LockDecoratorOptions extends Omit<LockOptions, 'ifAvailable'> {
   /**
-   * If true, the call uses the lock of the decorated method that started it, without proof that the method
-   * awaits it. If the method does not, both run at the same time with one token. Defaults to the module's
-   * `borrow`.
+   * If true, the call shares the lock of the decorated method that started it, even if that method does not
+   * await it. Both may then run at the same time with one token. Defaults to the module's `borrow`.
    */
   readonly borrow?: boolean
 }

@@ -25,8 +25,9 @@ export interface LockedCall {
 }
 
 /**
- * Borrows the names whose holder awaits this call, acquires the others, and runs the work. Every promise on
- * the way to the work must have one `await` as its only consumer: see `awaitingNames`.
+ * Runs the work under the names. It borrows those whose holder awaits this call, and acquires the others.
+ * Each promise between the holder and the work must be consumed by a single `await`, or `awaitingNames`
+ * cannot follow it.
  */
 export async function borrowOrLock(call: LockedCall): Promise<unknown> {
   const { keeper, names, options, borrow, work } = call

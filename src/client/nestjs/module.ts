@@ -13,8 +13,8 @@ export interface LockkeeperModuleOptions extends ConnectOptions {
   /** The `host:port` addresses of some nodes, as a list or separated by commas. */
   readonly addresses: string | readonly string[]
   /**
-   * The default of `borrow` for every `@Lock`. Prefer setting it per method: here it also lets the listeners
-   * and timers of a locked method run concurrently, under the same token.
+   * The default of `borrow` for every `@Lock`. Prefer setting it per method, because it also lets calls from
+   * a locked method's listeners and timers run concurrently under its token.
    */
   readonly borrow?: boolean
   /** At a shutdown, how long work may go on before its signal is aborted, in ms; 4,000 by default. */
@@ -66,7 +66,8 @@ function moduleOf(
   }
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
     if (known.borrow) borrowingKeepers.add(keeper)
-    // A keeper that a test has injected gets no grace periods, because they would never end in virtual time.
+    // A keeper that a test has injected gets no grace periods by default, because they would never end in
+    // virtual time.
     const closeOptions = closeOptionsOf.get(keeper) ?? toCloseOptions(known, { finishMs: 0, waitMs: 0 })
     return new KeeperLifecycle(keeper, discovery, closeOptions)
   }

@@ -66,8 +66,8 @@ export function awaitGrant<H>(
       },
       onFailed: (error: LockkeeperError): void => {
         stopListening?.()
-        // The session retries after a node's BUSY, so this error means that the session has withdrawn the
-        // request.
+        // A node's BUSY is normally retried. If it gets here, the session has withdrawn the request, which
+        // may have been granted.
         if (error.code === 'BUSY') onCancelled()
         if (error.code !== 'TIMEOUT') reject(error)
         else if (ifAvailable) resolve({ kind: 'unavailable' })
@@ -101,18 +101,15 @@ export function heldOf<H>(outcome: AcquireOutcome<H>): H | null {
 }
 
 /**
- * Returns the client's own time limit for a request, or undefined if there is none. Even a try-lock has to
- * wait for a node.
+ * Returns the client's own time limit for a request, if any. A try-lock gets `connectTimeoutMs` to reach a
+ * node.
  */
 function limitOf({ ifAvailable, waitMs }: AcquireRequest, session: HandleSession): number | undefined {
   if (ifAvailable) return session.connectTimeoutMs
   return waitMs === 0 ? undefined : waitMs + WAIT_GRACE_MS
 }
 
-/**
- * Returns the error for a request without a reply. Without signs of an outage, the cluster's own timeout may
- * just be late.
- */
+/** Returns the error for a request without a reply. A wait with no sign of an outage gets a plain timeout. */
 function unansweredError(
   { names, waitMs, ifAvailable }: AcquireRequest,
   limitMs: number,

@@ -35,7 +35,8 @@ export async function recordOutcome(
     } catch (error) {
       if (!shutdown.closed.aborted) onFailure?.(error)
       if (hasCode(error, 'UNSUPPORTED') || hasCode(error, 'INVALID')) break
-      // Do not pause after a slow connection failure, so that this request is the first of the next session.
+      // Retry a slow connection failure without a pause, so that this request is the first on the next
+      // session.
       const isOutage = hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')
       if (isOutage && clock.nowMs() - beganMs >= RETRY_FIRST_MS) continue
       await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), shutdown.closed)

@@ -44,7 +44,7 @@ export function hasGivenUp(error: unknown, signal: AbortSignal): boolean {
 
 /**
  * True if a step of `repeat` failed only because the loop is ending. Unlike `isAbort`, this accepts any
- * `AbortError` or closed keeper, because a step is our own code and nothing else aborts it.
+ * `AbortError`, because only the loop's signal aborts a step.
  */
 function isEndOfLoop(error: unknown, signal: AbortSignal): boolean {
   const isAborted = error === signal.reason || Object(error).name === 'AbortError'
@@ -69,8 +69,8 @@ export async function repeat(
     } catch (error) {
       if (isEndOfLoop(error, signal)) return
       report(error)
-      // A failed connection has already waited, so reset the backoff. This host then resumes promptly even
-      // after a long outage.
+      // Reset the backoff after a failed connection, which has already taken its timeout. This host then
+      // resumes promptly after a long outage.
       if (error instanceof LockkeeperError && error.code === 'NOT_CONNECTED') failures = 0
       await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), signal)
     }

@@ -5,7 +5,7 @@ import type { Route } from '../connection/route.js'
 import { ConnectError, NoReplyError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
 
-/** Longer than an election, so that most reads need only one node. */
+/** The timeout of one attempt. It outlasts an election, so that most reads need only one node. */
 export const CALL_TIMEOUT_MS = 2_000
 const RETRY_FIRST_MS = 20
 const RETRY_MAX_MS = 500
@@ -30,8 +30,8 @@ export async function callAnyNode<Response>(
       route.trying(address)
       return await call(address, Math.min(CALL_TIMEOUT_MS, leftMs))
     } catch (error) {
-      // The last attempt gets only the remaining time, so its timeout must not replace an earlier failure of
-      // this address.
+      // A timeout that the overall deadline has shortened says little, so it must not replace this address's
+      // earlier failure.
       const isCutShort = error instanceof NoReplyError && leftMs < CALL_TIMEOUT_MS
       if (!isCutShort || !failures.has(address)) failures.add(address, error, clock.nowMs())
     }

@@ -22,8 +22,8 @@ export class MemberRefresh {
   }
 
   /**
-   * Refreshes the members if that is due. The first reply only starts the interval, so a short-lived client
-   * never asks.
+   * Refreshes the members if a refresh is due. The first reply only starts the interval, so a short-lived
+   * client never refreshes.
    */
   onAnswered(address: string): void {
     const { clock, connector } = this.#ports

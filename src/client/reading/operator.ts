@@ -69,7 +69,7 @@ export class Operator implements Disposable {
   async #readMembers(): Promise<LeaderView | undefined> {
     const address = this.#address
     this.#route.trying(address)
-    // Read the status first, because even a node that cannot serve knows other nodes.
+    // Read the status first, because even a node without a leader can name other nodes to try.
     const status = await this.#resultOf(address, this.#call(address, 'getStatus', {}, READ_MS_MAX))
     if (status?.topology !== undefined) this.#route.learn(status.topology, address, status.clusterId)
     const view =

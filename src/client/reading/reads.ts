@@ -61,7 +61,10 @@ export class Reader {
     }
   }
 
-  /** Resolves with how many names with this prefix `list` omits, because this client may not read them. */
+  /**
+   * Resolves with whether `list` hides none, some or all of the names with this prefix for lack of
+   * permission.
+   */
   async hiddenNames(prefix: string): Promise<'none' | 'some' | 'all'> {
     const { hidden } = await this.#call('listNames', { prefix, after: '', pageSize: 1 })
     if (hidden === HiddenNames.UNSPECIFIED) return 'none'

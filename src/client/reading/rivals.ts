@@ -5,8 +5,8 @@ export type NodeSelf = Pick<GetStatusResponse, 'clusterId' | 'nodeId' | 'topolog
 
 /**
  * True if two nodes belong to different clusters of the same name, which could both grant the same lock.
- * Either their founding ids differ, or both lead and one is its cluster's only member. A sole voter is never
- * replaced without knowing it.
+ * Either their founding ids differ, or both lead and one is its cluster's only member, which cannot just be a
+ * deposed leader.
  */
 export function areRivals(one: NodeSelf, other: NodeSelf): boolean {
   if (one.clusterId !== other.clusterId) return false

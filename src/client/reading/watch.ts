@@ -22,7 +22,10 @@ export interface WatchOptions {
   readonly onOutage?: (error: ConnectError) => void
 }
 
-/** What a watch yields: the state of the name, and then each change of it, in order and without a gap. */
+/**
+ * What a watch yields: the state of the name, and then each change in order. After a gap, it yields the state
+ * again.
+ */
 export type WatchEvent = StateEvent | ChangeEvent
 
 export interface StateEvent {

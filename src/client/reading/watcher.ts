@@ -16,8 +16,8 @@ import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 const RETRY_FIRST_MS = 20
 const RETRY_MAX_MS = 500
 /**
- * How long a silent watch stays at a node other than the session's. Without a session, it then restarts from
- * its revision, because its node may have been cut off or removed. Each restart costs a confirmed read.
+ * A watch that gets no response for this long restarts from its revision, because its node may be cut off or
+ * removed. A watch at the session's node is exempt.
  */
 const FOLLOW_MS = 5_000
 
@@ -108,8 +108,8 @@ export class Watcher {
   }
 
   /**
-   * Resolves with the founding id of the node's cluster. A resumed watch must ask, because a recreated
-   * cluster restarts its revisions and would accept an old one. A new watch uses what the route knows.
+   * Resolves with the founding id of the node's cluster. A resumed watch asks the node, because a recreated
+   * cluster would mistake an old revision for one of its own. A new watch uses the route's id, if known.
    */
   async #foundingIdAt(
     address: string,
@@ -125,7 +125,8 @@ export class Watcher {
     if (stranger !== undefined) throw stranger
     this.#members.onStatus(status, address)
     const current = status.topology?.foundingId
-    // The node may be founding a new cluster, and must not get a revision of the old one.
+    // Try elsewhere: this node may be founding a new cluster, in which our revision would mean something
+    // else.
     if (current === undefined && known !== undefined)
       throw new UnreachableError('the node does not know the founding of its cluster yet')
     return current
@@ -136,8 +137,8 @@ export class Watcher {
   }
 
   /**
-   * Yields the responses of one node. Returns if the node falls silent after a response, unless the session
-   * is attached to it.
+   * Yields the responses of one node. Returns after `FOLLOW_MS` without a further response, unless the
+   * session is attached to that node.
    */
   async *#responses(address: string, name: string, afterRevision: number | undefined, over: AbortSignal) {
     const { clock, connector } = this.#ports

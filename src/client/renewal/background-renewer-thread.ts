@@ -81,7 +81,8 @@ function workerForSession(onFailure: (problem: string) => void): Worker | undefi
 function startThread(fail: (error: unknown) => void): RenewerThread {
   const sessionCount = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)).fill(1)
   const worker = startWorker({ sessionCount } satisfies RenewerThreadData)
-  // Send the time again once the thread runs, because its start-up has delayed the earlier timestamps.
+  // Send the time again once the thread runs. Earlier messages were delayed by its start-up, so its clock
+  // estimate lags.
   worker.once('online', () => tell(worker)).on('error', fail)
   worker.once(
     'exit',
@@ -96,8 +97,8 @@ function tell(worker: Worker, news?: RenewerNews): void {
 }
 
 /**
- * Sends fresh tokens to the thread while the session is in use, because the thread cannot ask for one once
- * the event loop is blocked.
+ * Keeps the thread's token fresh while the session is in use, because the token function cannot run once the
+ * event loop is blocked.
  */
 function keepFresh(
   first: string,

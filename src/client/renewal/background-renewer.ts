@@ -59,8 +59,8 @@ export class BackgroundRenewer {
   }
 
   /**
-   * When to send the next renewal: one renewal timeout after the owner's was due, or after this thread's last
-   * attempt.
+   * When to send the next renewal: `renewalTimeoutMs` after the main thread's renewal was due, or after this
+   * thread's last attempt.
    */
   get #dueMs(): number {
     return Math.max(this.#lease.renewAtMs, this.#triedMs) + this.#lease.renewalTimeoutMs
@@ -82,7 +82,8 @@ export class BackgroundRenewer {
       )
       this.#triedAddress = undefined
       this.#route.onReached(address)
-      // If the owner might miss a forced release, the lease is not extended, so that it runs out.
+      // Extend the lease only if the main thread will learn of every forced release. Otherwise let it run
+      // out.
       if (new SharedLosses(this.#config.memory).publish(notices))
         this.#lease.onRenewed(nowMs, this.#ports.clock.nowMs())
     } catch (error) {

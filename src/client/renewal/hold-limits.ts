@@ -3,8 +3,8 @@ import type { Clock, Timer } from '../../platform/clock.js'
 const NEVER = Number.POSITIVE_INFINITY
 
 /**
- * The maximum holds of one session. It publishes the earliest limit at every change, because the event loop
- * may block at any moment.
+ * The maximum holds of one session. Each change of the earliest limit is published at once for the renewer
+ * thread, because the event loop may block at any moment.
  */
 export class HoldLimits {
   readonly clock: Clock

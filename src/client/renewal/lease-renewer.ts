@@ -13,8 +13,8 @@ const LATE_SHARE = 1 / 6
 /** A session may join another session's batch this fraction of its TTL before its own renewal is due. */
 const EARLY_SHARE = 1 / 6
 /**
- * An idle session waits this fraction of its TTL for a batched renewal, so that a brief delay does not send
- * thousands of sessions to other nodes.
+ * An idle session waits this fraction of its TTL for a batch's reply before it tries another node. A shorter
+ * wait would let a brief delay move thousands of sessions.
  */
 const BATCH_TIMEOUT_SHARE = EARLY_SHARE
 /**
@@ -82,7 +82,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
   #armedAtMs = 0
-  /** The timer's longest delay since the last renewal. */
+  /** The most that the timer has been overdue since the last renewal. */
   #timerLateMs = 0
 
   constructor(clock: Clock, credentials: SessionCredentials, lease: Lease, listener: LeaseListener) {
@@ -149,7 +149,7 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   }
 
   /**
-   * A lease that has run out during a stall is not ready, because renewing it would block its locks for
+   * A lease that has already run out is not ready: renewing the session would keep its lost locks taken for
    * another TTL.
    */
   isReadyForBatch(nowMs: number): boolean {
@@ -157,7 +157,10 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
   }
 
-  /** Records that this session's renewal is in a batch. An idle session need not rearm its timer for that. */
+  /**
+   * Records that this session's renewal is in a batch. Only a session with an unanswered request rearms its
+   * timer.
+   */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void {
     this.#inFlight = { by: 'batch', sentMs: nowMs, batch, isTakenAlong }
     this.#nextMs = nowMs + this.#batchTimeoutMs
@@ -209,7 +212,9 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     return Math.max(this.#lease.renewalTimeoutMs, this.#lease.ttlMs * BATCH_TIMEOUT_SHARE)
   }
 
-  /** Shortens the timeout of the batch in flight, because a request is waiting for the same node. */
+  /**
+   * Shortens the timeout of the batch in flight, so that a waiting request does not stay long at a dead node.
+   */
   #expectReply(nowMs: number): void {
     this.#nextMs = Math.min(this.#nextMs, nowMs + this.#lease.renewalTimeoutMs)
     if (this.#nextMs < this.#timerAtMs) this.#arm()
@@ -234,8 +239,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
     const lateMs = nowMs - this.#lease.renewAtMs
     this.#lease.onRenewed(sentMs, nowMs)
     this.#nextMs = this.#lease.renewAtMs + (isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
-    // Even if the next renewal is already due, leave it to the timer, so that the rest of this batch can join
-    // it.
+    // Even if the next renewal is already due, leave it to the timer, so that the batch's other sessions are
+    // acknowledged first and can join it.
     if (this.state(nowMs) === 'held') this.#timerLateMs = 0
     this.#arm()
     if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#listener.onLate(lateMs)
@@ -263,7 +268,8 @@ export class LeaseRenewer implements RenewedTogether, WaitingLease {
   }
 
   /**
-   * Only regular renewals are batched. A renewal that tests the node goes on the stream, like the requests.
+   * Only regular renewals are batched. One that probes an unresponsive node uses the stream, as the
+   * unanswered requests did.
    */
   #renew(nowMs: number, isRegular: boolean): void {
     this.#inFlight = { by: 'stream', sentMs: nowMs, isOverlapped: false }

@@ -1,15 +1,15 @@
 /**
- * How long a node may leave requests unanswered before a renewal tests it. The time doubles with each test,
- * because a request may rightly wait in a queue for long.
+ * How long a node may leave requests unanswered before a renewal probes it. The time doubles with each probe,
+ * because a request may just be waiting for a lock.
  */
 const SILENCE_FIRST_MS = 250
 
 /**
- * Decides when to send a renewal to test a node that leaves requests unanswered. A healthy node answers a
- * renewal at once, but one that is frozen, partitioned or leaderless does not.
+ * Decides when to probe a node that leaves requests unanswered, by sending it a renewal. A healthy node
+ * answers a renewal at once, but one that is frozen, partitioned or leaderless does not.
  */
 export class Silence {
-  /** When the silence began; undefined if no request is waiting. */
+  /** When the current wait for a reply began; undefined if no request is waiting. */
   #sinceMs: number | undefined
   #allowedMs = SILENCE_FIRST_MS
 
@@ -22,13 +22,17 @@ export class Silence {
   }
 
   /**
-   * True if a silence is being timed with the shortest interval, so that a new request need not restart it.
+   * True if a request is waiting and no probe has doubled the delay yet. A new request then needs no
+   * `restart`.
    */
   get isCounting(): boolean {
     return this.#sinceMs !== undefined && this.#allowedMs === SILENCE_FIRST_MS
   }
 
-  /** Times a new silence from `sinceMs`, or stops timing if that is undefined. */
+  /**
+   * Restarts the wait for a reply at `sinceMs`, with the initial delay. Undefined means that no request is
+   * waiting.
+   */
   restart(sinceMs: number | undefined): void {
     this.#sinceMs = sinceMs
     this.#allowedMs = SILENCE_FIRST_MS

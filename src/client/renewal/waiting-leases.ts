@@ -3,7 +3,8 @@ import type { RenewalChannel } from '../ports.js'
 import { BATCH_MAX } from './renewal-group.js'
 
 /**
- * The least time between scans of the leases. Each welcome triggers one, and thousands can arrive per second.
+ * The least time between scans for overdue leases. Each welcome asks for a scan, and thousands can arrive per
+ * second.
  */
 const LOOK_EVERY_MS = 100
 
@@ -18,7 +19,7 @@ export interface WaitingLease {
 
 /**
  * Renews the sessions of one cluster and credential while they wait in a `HelloQueue`. Failures are ignored,
- * because each session's own hello finds out the reason.
+ * because the reply to each session's hello will report the cause.
  */
 export class WaitingLeases {
   /** When each lease was last sent in a batch. */

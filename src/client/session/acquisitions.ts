@@ -46,8 +46,8 @@ export class Acquisitions {
   }
 
   /**
-   * Acquires a claim for work that the cluster counts as begun at the grant. The request is withdrawn if the
-   * caller does not get the claim.
+   * Acquires a claim for work that the cluster counts as begun once granted. If the caller never gets the
+   * claim, this records that the work did not begin.
    */
   #acquireWork<H extends HeldClaim>(
     Handle: HandleClass<H>,

@@ -18,11 +18,11 @@ interface ClaimLoss {
 export class Handles {
   readonly #live = new LinkedList<HandleEntry>()
   /**
-   * The claims that have an owner, by token. Only these can be reentered, and they keep the lock delay of the
-   * first request.
+   * The claims that have an owner, by token. Only such claims can be reentered. Reentering keeps the first
+   * request's lock delay.
    */
   #owned: Map<number, { handleCount: number; readonly lockDelayMs: number }> | undefined
-  /** The tokens that were lost while the session lived. A repeated reply may still grant such a token. */
+  /** The tokens of claims that this session has lost. A delayed reply may still report one as granted. */
   #losses: Map<number, ClaimLoss> | undefined
 
   /** Registers a new handle. Returns an error instead if its claim was lost before the grant arrived. */

@@ -7,7 +7,8 @@ import type { SessionRequests } from './requests.js'
 
 /**
  * Frees the claims that have exceeded their maximum hold. Only the last release of a reentrant claim starts a
- * cooldown. So every release here carries the cooldown, and waits for the claim's other requests.
+ * cooldown. So every release here carries the cooldown, and is sent after the claim's other requests are
+ * answered.
  */
 export class OverdueClaims {
   readonly #requests: SessionRequests
@@ -19,7 +20,9 @@ export class OverdueClaims {
     this.#cooldowns = cooldowns
   }
 
-  /** True while the cluster may count a hold for which this client has no handle. */
+  /**
+   * True while a release waits for other requests. The cluster may then count a hold that has no handle here.
+   */
   get isUncertain(): boolean {
     return this.#heldBackCount > 0
   }
@@ -33,7 +36,8 @@ export class OverdueClaims {
           value.reentrant &&
           value.owner === owner &&
           value.names.every((name) => names.includes(name))
-    // If the cooldown is refused, all holds share one wait, so that reentering the claim cannot prolong it.
+    // If the cluster refuses the cooldown, the claim is kept for that long instead. All holds share this
+    // wait, so that reentering cannot prolong it.
     let kept: Promise<void> | undefined
     return () => {
       const after = owner === '' ? undefined : this.#requests.answered(changesHoldCount)

@@ -12,9 +12,8 @@ interface Resender<Request> {
 }
 
 /**
- * Holds the requests that got a transient refusal, and resends them with backoff. If the refusal is specific
- * to the node, it also looks for another node, less and less often. If every node would refuse, the session
- * stays where it is.
+ * Holds the requests that got a transient refusal, and resends them with backoff. It also looks for another
+ * node, at growing intervals, unless every node would refuse.
  */
 export class PostponedRequests<Request> {
   readonly #clock: Clock

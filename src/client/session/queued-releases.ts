@@ -17,9 +17,9 @@ interface QueuedRelease {
 }
 
 /**
- * Tracks the unanswered releases that no caller waits for. If one has to be retried, a later acquire can
- * overtake it. That is harmless for most acquires, which just wait in the queue. The others are held back
- * until the release is answered.
+ * Tracks the unanswered releases that no caller waits for. A later acquire can overtake a release that is
+ * being retried. Most acquires then just wait in the queue; those that could be harmed are held back: see
+ * `mustFollow`.
  */
 export class QueuedReleases {
   readonly #all = new Set<QueuedRelease>()

@@ -15,8 +15,8 @@ import { QueuedReleases } from './queued-releases.js'
 import type { SessionRequests } from './requests.js'
 
 /**
- * Releases the claims of an open session. A release is awaited by the program, queued, or forced by a maximum
- * hold.
+ * Releases the claims of an open session: while the program waits, in the background, or when a maximum hold
+ * is exceeded.
  */
 export class SessionReleases {
   readonly queued = new QueuedReleases()

@@ -60,7 +60,7 @@ export interface Sender {
   /** Returns false if no node is attached: the request then waits for `resend`. */
   send(request: NumberedRequest): boolean
   /**
-   * Looks for another node. It is called less and less often while refusals continue, because each move
+   * Looks for another node. While refusals continue, it is called at growing intervals, because each move
    * writes to the log and resends all requests.
    */
   findNode(): void
@@ -77,8 +77,8 @@ const RELEASED: OperationResponse = { $case: 'release', value: {} }
 /** If a request times out this soon after it was resent, its last refusal is still given as the reason. */
 const ROUND_TRIP_MS = 250
 /**
- * The least time between checks of the client's time limits. They can be coarse, because the cluster enforces
- * wait limits itself.
+ * The least time between checks of the client's time limits. Coarse checks suffice, because the cluster
+ * enforces wait limits itself.
  */
 const CHECK_LIMITS_MS = 50
 
@@ -231,7 +231,10 @@ export class SessionRequests {
     for (const pending of [...this.#pending]) this.#send(pending)
   }
 
-  /** Fails all requests with `error`. Without an error, each succeeds as if it were a release. */
+  /**
+   * Fails all requests with `error`. If `error` is undefined, they all get the response of a successful
+   * release.
+   */
   finish(error: LockkeeperError | undefined): void {
     this.#postponed.stop()
     this.#limitsTimer?.cancel()
@@ -244,8 +247,8 @@ export class SessionRequests {
   }
 
   /**
-   * Fails and cancels all acquires. Only their cancellations are resent, because the acquires may be what
-   * overloads the nodes.
+   * Fails and cancels all acquires. Afterwards only the cancellations are resent, because the acquires
+   * themselves may be overloading the nodes.
    */
   withdrawAcquires(error: LockkeeperError): void {
     for (const pending of [...this.#pending]) {

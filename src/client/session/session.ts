@@ -268,8 +268,8 @@ export class ClientSession implements HandleSession {
   hello(): ClientHello {
     const nowMs = this.#ports.clock.nowMs()
     if (this.#id === 0 && nowMs - (this.#openSentMs ?? Number.NEGATIVE_INFINITY) > this.#settings.ttlMs / 2) {
-      // A session opened by an earlier hello would expire soon and holds nothing, so start over with a new
-      // key.
+      // Start over with a new key. Any session that an earlier hello opened is still empty, and half its TTL
+      // is gone.
       this.#key = randomKey(this.#ports.secret ?? this.#ports.random)
       this.#openSentMs = nowMs
     }
@@ -365,7 +365,8 @@ export class ClientSession implements HandleSession {
       onChange: (state) => this.#leaseChanged(state),
     })
     this.#renewer.onAttached(openSentMs, this.#stream.renewalChannel)
-    // A program that sets `maxStallMs` expects stalls, so protect its waiting claims too, not only held ones.
+    // Start background renewal now instead of at the first grant, because a program that sets `maxStallMs`
+    // expects stalls while waiting too.
     if (this.#settings.maxStallMs !== undefined) this.coverStalls()
     this.#openTimeout?.cancel()
     this.#settleOpened?.resolve()
@@ -434,8 +435,8 @@ export class ClientSession implements HandleSession {
    * was being closed.
    */
   #ended(reason: string): void {
-    // After a pause, the cluster's message may arrive before the timer fires. `isOver` then ends the session
-    // with a better reason.
+    // After a pause of the process, the cluster's notice may arrive before the lease timer fires. `isOver`
+    // then ends the session, and names the pause as the reason.
     if (this.isOver) return
     if (this.#closing !== undefined) this.#finish(this.#closing.error, undefined)
     else this.#lose(reason)

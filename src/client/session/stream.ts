@@ -75,7 +75,7 @@ export class SessionStream implements DialerListener {
   }
 
   /**
-   * Cancels a move away from a silent node that has replied after all. Moving would resend all requests, and
+   * Cancels a move away from a node that seemed dead but has replied. Moving would resend all requests, and
    * make a slow cluster slower.
    */
   stay(): void {

@@ -5,8 +5,8 @@ import type { Problem } from '../ports.js'
 const UNANSWERED_MAX = 10
 
 /**
- * Counts the streams that nodes have ended with `BUSY` since a request was last answered. Without a limit,
- * the same requests would overload one node after another for ever.
+ * Counts the streams that nodes have ended with `BUSY` since a request was last answered. At a limit the
+ * requests fail, or they would overload one node after another for ever.
  */
 export class UnansweredStreams {
   #failures: Failures | undefined

@@ -28,15 +28,15 @@ export class Doze {
   readonly #session: DozingSession
   #timer: Timer
   #isAwake = true
-  /** A real-time backup for the first timer. It is cleared when that timer is replaced or stopped. */
+  /** A real-time signal that backs up the first timer, which a test may have faked. `stop` clears it. */
   #firstWake: AbortSignal | undefined
 
   constructor(session: DozingSession) {
     this.#session = session
     const begin = (): void => (session.isIdle() ? this.#sleep(session.lease.renewAtMs) : this.#attempt())
     this.#timer = session.clock.after(FIRST_WAKE_MS, begin, true)
-    // Also start a real timer. With only a fake one, the stream would stay open and keep the test runner from
-    // exiting.
+    // Also start a real timer. If a test has faked the timers, the stream would otherwise stay open and keep
+    // the runner from exiting.
     this.#firstWake = session.realTimeout(FIRST_WAKE_MS)
     this.#firstWake?.addEventListener('abort', () => this.#firstWake && begin())
   }

@@ -3,9 +3,9 @@ import { pause } from '../../platform/pause.js'
 import { releaseWithCooldown } from '../handles/cooldown.js'
 
 /**
- * Tracks the releases whose cooldown replaces a lock delay. A node starts a lock delay only when a session
- * expires, not when it is closed. So closing waits for these releases, and lets the session expire if they
- * take too long.
+ * Tracks the releases that carry a cooldown in place of a lock delay. Closing the session would free their
+ * names without either. So closing waits for these releases, and lets the session expire if they take too
+ * long.
  */
 export class OwedCooldowns {
   readonly #clock: Clock

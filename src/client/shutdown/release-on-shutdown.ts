@@ -18,8 +18,8 @@ const keepers = new Map<Keeper, CloseOptions>()
 export function releaseOnShutdown(keeper: Keeper, options: CloseOptions = {}): void {
   assertKnown(options, { finishMs: true, waitMs: true, waitFor: true })
   const closeOptions = toCloseOptions(options, DEPLOYMENT_TIMES)
-  // Run before the program's listeners, because `shutDown` counts them, and a `once` listener is gone after
-  // it has run.
+  // Prepend the listener, because `shutDown` counts the program's listeners, and a `once` listener is gone
+  // after it has run.
   if (keepers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, shutDown)
   keepers.set(keeper, closeOptions)
   keeper.onEvent(({ kind }) => kind === 'closed' && forget(keeper))
@@ -37,7 +37,7 @@ async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const cause: ShutdownOptions = { [CAUSE]: isHandled ? 'handledSignal' : 'signal' }
   await Promise.all(open.map(([keeper, options]) => keeper.close({ ...options, ...cause })))
   if (isHandled) return
-  // Give the program one turn before the exit, for example to log that its work has ended.
+  // Wait one turn of the event loop, so that the program can log that its work has ended.
   await new Promise(setImmediate)
   process.kill(process.pid, signal)
   // PID 1 in a container ignores signals that it does not handle, so exit explicitly.

@@ -8,8 +8,8 @@
 export type WorkKind = 'context' | 'block' | 'handle'
 
 /**
- * The stand-in owner of `once()` or scheduled work whose claim is lost. A shutdown waits for that work,
- * because its outcome can still be stored.
+ * A placeholder owner in `RunningWork` for `once()` or scheduled work whose claim is lost. A shutdown waits
+ * for that work, because its outcome can still be stored.
  */
 export const LOST_KEYS: object = {}
 

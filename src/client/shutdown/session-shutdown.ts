@@ -27,7 +27,6 @@ export interface ClosableSession {
  */
 const newError = (): KeeperClosedError => new KeeperClosedError()
 
-/** Carries out the phases of a shutdown on the keeper's session. */
 export class SessionShutdown {
   readonly #session: ClosableSession
   #closing: SessionClosing | undefined
@@ -53,7 +52,7 @@ export class SessionShutdown {
     return this.#session.requests.answered(isWanted)
   }
 
-  /** Rejects the calls that wait for a grant, except those that are admitted. */
+  /** Rejects the calls that wait for a grant, except those for which `isAdmitted` is true. */
   refuseClaims(isAdmitted?: (claim: WantedClaim) => boolean): void {
     this.#session.requests.cancelClaims(newError, isAdmitted)
   }
@@ -84,8 +83,8 @@ export class SessionShutdown {
     if (session.state() === 'over') return Promise.resolve()
     handles.endAll('close', () => error)
     const { isUncertain } = releases.overdue
-    // Cancel the requests whose grant records that work has begun. If they were only dropped, the cluster
-    // could still grant them.
+    // Cancel the requests for strict `once()` work and scheduled runs. If merely dropped, they could still be
+    // granted and count as begun.
     requests.cancelClaims(newError, ({ purpose }) => !beginsAtGrant(purpose))
     requests.failAllButReleases(error)
     if (session.state() === 'opening') {

@@ -12,7 +12,10 @@ import { LazyAborter } from './lazy-aborter.js'
 import { LOST_KEYS, RunningWork } from './running-work.js'
 import type { SessionShutdown } from './session-shutdown.js'
 
-/** How long `close()` waits by default for the holders that it has told to stop, and then for the cluster. */
+/**
+ * The default time that `close()` waits for holders to stop. It is also the limit for the cluster's replies
+ * afterwards.
+ */
 const WAIT_MS = 2_000
 /**
  * How long a closed keeper renews a handle that has no callback or `await using` block. The program may have
@@ -20,7 +23,10 @@ const WAIT_MS = 2_000
  */
 const UNRELEASED_MS = 5 * 60_000
 const NAMES_SHOWN = 10
-/** With `waitFor: 'work'`, the stand-in owner of all functions that run under a lock. */
+/**
+ * A placeholder owner in `RunningWork` for all functions that run under a lock. It is used with
+ * `waitFor: 'work'`.
+ */
 const FUNCTIONS: object = {}
 
 /**
@@ -122,8 +128,8 @@ export class Shutdown {
       settle = resolve
     })
     const cause = options?.[CAUSE]
-    // A signal listener inherits the async context in which it was added, but is not part of that context's
-    // work.
+    // Ignore the async context after a signal. A signal listener inherits the context of the code that added
+    // it, but is not part of that work.
     const callers = cause === undefined ? callerTokens() : []
     // Set `#call` before the shutdown runs, because abort listeners may use this keeper.
     this.#call = { ...settings, cause, callers, ended }
@@ -137,8 +143,8 @@ export class Shutdown {
     this.#phase = 'closing'
     const error = new KeeperClosedError()
     const closing = this.#keeper.session()?.close(error)
-    // Abort the signals after the close, so that waits end with the session instead of being cancelled one by
-    // one.
+    // Abort the signals only after the close has begun, so that pending acquires end with the session instead
+    // of being cancelled one by one.
     this.#abortSignals(error)
     await closing
     this.#ports.connector.close()
@@ -149,8 +155,8 @@ export class Shutdown {
   }
 
   /**
-   * After this call, one failure of strict `once()` work makes the keeper refuse further such work, because
-   * the program may have closed its pools.
+   * Call this when the program may have closed its database pools. After the next failure of strict `once()`
+   * work, the keeper refuses such work.
    */
   expectFailures(): void {
     if (this.#strictWork === 'admitted') this.#strictWork = 'untilFailure'
@@ -163,8 +169,8 @@ export class Shutdown {
   }
 
   /**
-   * Handles a repeated `close()`. If called from work that the shutdown waits for, it resolves at once to
-   * avoid a deadlock. If that work has ended, it also waits for the release, because the program may exit
+   * Handles a repeated `close()`. Called from work that the shutdown waits for, it resolves at once to avoid
+   * a deadlock. If all work has ended, it also waits for the session to close, because the program may exit
    * next.
    */
   #closeAgain(call: CloseCall): Promise<void> {
@@ -181,8 +187,8 @@ export class Shutdown {
     this.#phase = 'keeping'
     this.#keeper.stopReading()
     this.#awaitReleases()
-    // With `waitFor: 'work'`, wait for all functions, because any of them may use an unscoped handle, even
-    // after releasing its own lock.
+    // With `waitFor: 'work'`, a handle without a callback may be in use by any running function, so wait for
+    // all of them.
     if (call.waitFor === 'work' && this.#unscoped.length > 0)
       void this.work.until(() => this.work.functionCount === 0)?.then(this.work.begin(FUNCTIONS, 'block'))
     const owners = [...this.#awaited, LOST_KEYS, FUNCTIONS]
@@ -202,8 +208,8 @@ export class Shutdown {
     const limit = this.#within(call.finishMs, untilAborted(over.signal)).then(() => over.abort())
     if (call.cause === 'nestjs') void this.#refuseAfterWork()
     while (!over.signal.aborted) {
-      // Pause, so that work between two locks can request its next lock. NestJS refuses such requests and its
-      // tests may fake timers, so there wait only for microtasks.
+      // Pause, so that work between two locks can request its next lock. Under NestJS such requests are
+      // refused and tests may fake the timers, so wait only for microtasks.
       await (call.cause === 'nestjs' ? afterMicrotasks() : pause(clock, 0))
       this.#awaitReleases()
       const own = this.#awaited.filter((held) => held.belongsTo(call.callers))
@@ -253,8 +259,8 @@ export class Shutdown {
   }
 
   /**
-   * Waits for the owners: without a limit while scoped work runs, and otherwise for `waitMs` plus
-   * `UNRELEASED_MS`.
+   * Waits for the owners: without a limit while a callback or `await using` block runs, and otherwise for
+   * `waitMs` plus `UNRELEASED_MS`.
    */
   async #untilKeptEnough(owners: readonly object[], waitMs: number): Promise<void> {
     const { work } = this
@@ -315,7 +321,7 @@ export class Shutdown {
     await pause(this.#ports.clock, limitMs, over.signal)
   }
 
-  /** Checks the waiting claims again whenever work ends, because some were admitted only for that work. */
+  /** Whenever work ends, refuses the waiting claims that were admitted only because that work was running. */
   async #refuseAfterWork(): Promise<void> {
     while (this.#phase === 'finishing') {
       this.#refuseUnadmitted()
@@ -329,8 +335,8 @@ export class Shutdown {
 
   #admission(): (claim: WantedClaim) => boolean {
     const isForRunningWork = this.#phase === 'finishing' && this.#call!.cause === 'nestjs'
-    // If any lock is held outside a lock context, its holder's calls cannot be recognized, so all lock
-    // requests are admitted.
+    // A lock that is held without a callback has no async context to identify its holder's requests. While
+    // one exists, admit all lock requests.
     const hasNoContext = (held: HeldClaim): boolean =>
       held.purpose === 'lock' && !held.isReleasing && !this.work.runsUnder(held, 'context')
     let admitsLocks: boolean | undefined

@@ -34,8 +34,8 @@ export function bootTimeMs(): number {
 }
 
 /**
- * Uses `hrtime`, which has one origin for all threads of Node.js. The standard gives `performance.now()` an
- * origin per thread.
+ * Uses `hrtime`, which has one origin for all threads of Node.js, whereas `performance.now()` may have one
+ * per thread.
  */
 function monotonicMs(): number {
   const time = process.hrtime()

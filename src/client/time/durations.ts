@@ -3,8 +3,8 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 type DurationUnit = 'ms' | 's' | 'm' | 'h' | 'd'
 
 /**
- * A string such as '500ms', '1.5s', '7d', '1m30s', '2h 5m' or 'PT30S', or a number of milliseconds. Options
- * refuse numbers from 1 to 2,678,400, which could be meant as seconds.
+ * A string such as '500ms', '1.5s', '7d', '1m30s', '2h 5m' or 'PT30S', or a number of milliseconds. Numbers
+ * from 1 to 2,678,400 are refused, because they could be meant as seconds.
  */
 export type Duration =
   number | `${number}${DurationUnit}` | `${number}${string}${DurationUnit}` | `P${string}`

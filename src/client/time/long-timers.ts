@@ -4,7 +4,10 @@ import { bootTimeMs } from './boot-time.js'
 
 /** How often long timers check whether the machine was suspended. */
 export const SUSPEND_CHECK_MS = 1_000
-/** A smaller jump of the boot time against Node's timer clock is measurement noise. */
+/**
+ * The least jump of the boot time against Node's timer clock that counts as a suspend. Smaller jumps are
+ * noise.
+ */
 const SUSPENDED_MS_MIN = 20
 /** The longest delay that Node's timers accept. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1

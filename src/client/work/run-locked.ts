@@ -10,8 +10,8 @@ import {
 } from '../primitives/locks/lock.js'
 
 /**
- * `waitForRelease` is not offered: the session is closed next, so skipping the wait would save nothing and
- * hide a loss.
+ * `waitForRelease` is not offered: the session is closed next, so skipping the wait would save no time, and
+ * could hide a lost lock.
  */
 const { waitForRelease: _, ...KNOWN_OPTIONS } = { ...LOCK_OPTIONS, connect: true } as const
 

@@ -41,7 +41,8 @@ function watchHandlers(): void {
   on('start', ({ reply }) => enter(reply))
   on('end', ({ reply, async }) => async || leave(reply, false))
   on('asyncEnd', ({ reply }) => {
-    // Send the empty reply of a handler that returned nothing. Fastify skips it if the client has left.
+    // If the handler returned nothing, send the empty reply here, because Fastify does not once the client
+    // has left.
     if (unsent.has(reply) && !reply.raw.headersSent && !reply.raw.writableEnded) reply.send?.()
     leave(reply, true)
   })

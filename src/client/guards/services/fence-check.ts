@@ -42,9 +42,8 @@ export function fencingHeaders(claim: FencedClaim): { 'fencing-token': string } 
 }
 
 /**
- * Admits requests by their tokens. An earlier holder's handler may have passed the check already, and could
- * write after the next holder has read. So a request also waits until all handlers with smaller tokens have
- * ended.
+ * Admits requests by their tokens. A request also waits for all handlers with smaller tokens, because they
+ * have already passed the check and could write after it has read.
  */
 export class FenceCheck<Request> {
   readonly limits: Required<HandlerLimits>

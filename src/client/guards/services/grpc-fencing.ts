@@ -12,7 +12,10 @@ export interface FencedMessage<Message> {
 }
 
 export interface GrpcFencingOptions<Message> extends FencingOptions<FencedMessage<Message>> {
-  /** Gets the errors of `store` and `name`, which the client does not see. `console.error` by default. */
+  /**
+   * Gets the errors of `store` and `name` that are hidden from the client: all but a `StaleTokenError` or
+   * `RefusedError`. `console.error` by default.
+   */
   readonly onError?: (error: unknown) => void
 }
 
@@ -66,7 +69,8 @@ export function fencingInterceptor<Message extends object, Call extends Intercep
         next(metadata)
       },
       async onReceiveMessage(message: Message, next: (message: Message) => void): Promise<void> {
-        // End the previous run, because a unary call with a second message never reaches its handler.
+        // End the previous message's run. A unary call with two messages never reaches its handler, so no
+        // reply would end it.
         run?.end()
         const current = new HandlerRun(check.limits.abandonMs)
         run = current
@@ -81,7 +85,8 @@ export function fencingInterceptor<Message extends object, Call extends Intercep
       },
       onCancel: () => run?.disconnected(),
     }
-    // Either a message or a status ends the run: a cancelled call sends no status, and an error no message.
+    // Both a message and a status end the run, because a cancelled call sends no status, and a failed call
+    // sends no message.
     const onReply = (reply: unknown, next: (reply: unknown) => void): void => {
       if (!responseStream) run?.end()
       next(reply)

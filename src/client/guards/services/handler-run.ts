@@ -7,8 +7,8 @@ export interface HandlerLimits {
    */
   readonly waitMs?: number
   /**
-   * If a handler's end cannot be observed, it is assumed this long after the client disconnects or a timeout
-   * replies, in ms; 60,000 by default.
+   * A handler whose end cannot be observed counts as ended this long after its response closes, in ms; 60,000
+   * by default.
    */
   readonly abandonMs?: number
 }
@@ -55,7 +55,10 @@ export class HandlerRun {
     this.#resolve()
   }
 
-  /** Ends the run after `abandonMs`, because some handlers never reply to a client that has left. */
+  /**
+   * Call this when the client has left. The run ends after `abandonMs`, unless its handler is known to be
+   * running.
+   */
   disconnected(): void {
     this.#isDisconnected = true
     const timer = setTimeout(() => {

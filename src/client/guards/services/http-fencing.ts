@@ -22,8 +22,8 @@ const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ERR
  * name. It first waits for the handlers that it has admitted with smaller tokens, so use one instance for all
  * routes of a resource.
  *
- * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. Errors of the store go to
- * `next`.
+ * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. A `RefusedError` from the
+ * store gets 400 or 503, and other errors go to `next`.
  */
 export function fencingMiddleware<Request extends MiddlewareRequest>(
   options: FencingOptions<Request>,

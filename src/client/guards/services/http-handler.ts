@@ -14,7 +14,7 @@ import { HandlerRun } from './handler-run.js'
 
 const TIMEOUT_STATUSES = [408, 503, 504]
 
-/** Holds the response whose handler started the running code. */
+/** Holds the response for whose handler the current code runs. */
 const handling = new AsyncLocalStorage<ServerResponse>()
 const handlers = shareValue('httpHandlers', new WeakMap<object, HttpHandler>())
 
@@ -22,7 +22,7 @@ const handlers = shareValue('httpHandlers', new WeakMap<object, HttpHandler>())
 export class HttpHandler {
   readonly #response: ServerResponse
   readonly #runs: HandlerRun[] = []
-  /** A reply is `doubtful` if a timeout may have sent it. */
+  /** A reply is `doubtful` if a timeout middleware may have sent it instead of the handler. */
   #reply: 'none' | 'doubtful' | 'final' = 'none'
   /** True during `end`, whose own calls must not count as a late attempt to reply. */
   #isReplying = false
@@ -42,7 +42,8 @@ export class HttpHandler {
 
   private constructor(response: ServerResponse) {
     this.#response = response
-    // A late handler still tries to reply, and every reply begins with one of these methods.
+    // Detect a handler that tries to reply after a timeout has replied. Every reply begins with one of these
+    // methods.
     for (const method of ['setHeader', 'writeHead'] as const)
       beforeCall(response, method, () => this.#onAttempt())
     beforeCall(response, 'end', () => (this.#reply === 'none' ? this.#onReply() : this.#onAttempt()))
@@ -149,8 +150,8 @@ export function rawOf(response: object): object {
 }
 
 /**
- * Calls `listener` before each call of the method. Events would not do: a response emits none once its client
- * has left.
+ * Calls `listener` before each call of the method. This replaces events, which a response stops emitting once
+ * its client has left.
  */
 export function beforeCall<Method extends string>(
   target: Record<Method, (...args: never[]) => unknown>,

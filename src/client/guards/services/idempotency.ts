@@ -43,8 +43,8 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
    */
   readonly atMostOnce?: boolean
   /**
-   * Called if a handler has run, but its claim was lost or no response could be stored. `console.error` by
-   * default.
+   * Gets the errors of `describe`, and is called if a handler has run but its claim was lost or its response
+   * was not stored. `console.error` by default.
    */
   readonly onError?: (error: unknown) => void
 }
@@ -111,8 +111,8 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       if (response.writableEnded) throw new NotDoneError('the request has a reply already')
       hasRun = true
       const recorded = await runHandler(response, next, abandonMs)
-      // If a missing response were stored, the key would count as done, and no operator could find or settle
-      // it.
+      // Throw, so that the outcome is recorded as unknown and an operator can settle the key. Returning would
+      // record it as done.
       if (atMostOnce && recorded.status === undefined) throw new NoResultError(name, 'unknown')
       return { ...recorded, uploads }
     }
@@ -201,7 +201,7 @@ async function findStored(
       { ...options, strict: false },
     )
   } catch (error) {
-    // `LIMIT` also means that nothing is stored, because a full cluster still returns stored responses.
+    // `LIMIT` also means that nothing is stored: even a full cluster would have returned a stored response.
     if (error instanceof NotDoneError || (error as LockkeeperError).code === 'LIMIT') return undefined
     throw error
   }

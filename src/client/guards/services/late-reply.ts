@@ -23,7 +23,8 @@ export class LateReply {
   #timer: NodeJS.Timeout | undefined
 
   /**
-   * Call this before the response is recorded. The reply is cut off `abandonMs` after the client has left.
+   * Allows a late reply for up to `abandonMs` after the client has left. Call this before recording the
+   * response.
    */
   static allow(response: ServerResponse, run: HandlerRun, abandonMs: number): void {
     const reply = new LateReply(response)
@@ -48,8 +49,8 @@ export class LateReply {
   }
 
   /**
-   * Called when the handler begins to reply. Until then, `destroyed` tells the handler that its client has
-   * left.
+   * Makes the response look open once the handler begins to reply. Until then, the handler can see from
+   * `destroyed` that its client has left.
    */
   begin(): void {
     if (this.#isActive) this.#show({ destroyed: false, socket: null, stream: undefined })
@@ -64,7 +65,7 @@ export class LateReply {
     this.#show({ closed: false })
   }
 
-  /** Applies backpressure, so that a long stream does not block the event loop. */
+  /** Discards a write. It signals backpressure, so that a long stream does not block the event loop. */
   #discard(callback: unknown): boolean {
     this.#show({ headersSent: true })
     setImmediate(() => {

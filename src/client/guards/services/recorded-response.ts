@@ -46,8 +46,8 @@ export async function record(response: ServerResponse, run: HandlerRun): Promise
   let bytes = 0
   let isComplete = false
   let trailers: ResponseHeaders | undefined
-  // Captured before earlier middleware, such as compression, changes the headers. That middleware also
-  // processes the replay.
+  // The status and headers before outer middleware, such as compression, changes them. That middleware will
+  // change the replay too.
   let head: { readonly status: number; readonly headers: ResponseHeaders } | undefined
   const add = (chunk: unknown, encoding: unknown): void => {
     // With HTTP/2, `end` passes its chunk on to `write`, which would record it twice.

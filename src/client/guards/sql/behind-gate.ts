@@ -45,7 +45,7 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     if (!(result instanceof Promise)) return wrap(result)
     return key === 'prepare' ? result.then(wrap) : result
   }
-  // The target is a stand-in, because a proxy of the handle itself could not replace read-only properties.
+  // The proxy's target is a dummy, because a proxy must return its target's read-only properties unwrapped.
   const view: Handle = new Proxy(typeof real === 'function' ? () => undefined : Object.create(real), {
     get(_, key) {
       const value = real[key]

@@ -49,7 +49,9 @@ export class CheckedTransaction<Transaction, T> {
   readonly #gate: StatementGate
   readonly #frame: TransactionFrame
   readonly #isGated: boolean
-  /** In the stage `checked`, the library commits. In `committing`, the guard has sent the commit itself. */
+  /**
+   * At `checked`, the commit is left to the database library. At `committing`, the guard has sent it itself.
+   */
   #stage: 'working' | 'checked' | 'committing' | 'committed' = 'working'
   #state: 'ended' | 'disconnected' | undefined
   #probe: TransactionFrame['probe']
@@ -152,13 +154,14 @@ export class CheckedTransaction<Transaction, T> {
         'INVALID',
         'the guard cannot see the statements of this version of the database library; report the version to Lockkeeper',
       )
-    // With a user's driver, do not observe results: they may be query builders that run when awaited.
+    // For a user's driver, pass only `admit`. Observing results would await them, which runs a lazy query
+    // builder.
     const view = this.#isGated ? transaction : behindGate(transaction, { admit: (sql) => gate.admit(sql) })
     this.#result = await gate.openDuring(() => work(view))
     if (gate.failure !== undefined) throw gate.failure.error
   }
 
-  /** Rejects if the server has ended the transaction, which the gate cannot prevent. */
+  /** Rejects if the server has ended the transaction on its own, for example after a deadlock. */
   async #assertOpen(run: RunStatement): Promise<void> {
     const probe = this.#probe
     this.#probe = undefined
@@ -197,17 +200,17 @@ export class CheckedTransaction<Transaction, T> {
     return {
       outcome: mayHaveCommitted && !mayRepeat ? 'unknown' : 'notDone',
       error: wasIdle ? idleTooLong(idleMsMax, this.#pauseMs, error) : error,
-      // A transaction that the server rolled back may be repeated. The work or the library may have hidden a
-      // deadlock error.
+      // A transaction that the server ended may be repeated even without a conflict error, which the work may
+      // have swallowed.
       mayRepeat: mayRepeat || this.#state === 'ended',
     }
   }
 }
 
 /**
- * Detects a standby whose session defaults to `serializable`. Such a standby refuses only the first query,
- * which belongs to the work: an earlier query by the guard would fix the snapshot. So this restarts the
- * transaction without the work, and the gate sees whether a trivial query fails too.
+ * Lets the gate detect a standby whose default level is `serializable`. Such a standby refuses a
+ * transaction's first query, but that query is the work's, which could fail for other reasons. So this
+ * restarts the transaction with a trivial query.
  */
 async function askForSnapshot(run: RunStatement): Promise<void> {
   await run('rollback and chain')

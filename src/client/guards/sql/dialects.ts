@@ -17,14 +17,13 @@ interface TransactionFacts {
 export interface TransactionFrame {
   readonly before: readonly string[]
   /**
-   * Set if the transaction can end without the gate noticing. `sql` runs at most once, and fails with the
-   * code `ended` in that case.
+   * A statement that fails with the code `ended` if the transaction has ended unnoticed by the gate. It runs
+   * at most once.
    */
   readonly probe?: { readonly sql: string; readonly ended: string }
   /**
-   * Set if the guard must end the transaction itself, between these statements. This lets it restore the
-   * connection's settings before the library returns the connection to the pool. The library's own commit
-   * then has no effect.
+   * If set, the guard ends the transaction itself, between `before` and `after`, so that it can restore the
+   * connection's settings before the library releases it. The library's own commit then has no effect.
    */
   readonly ownEnd?: { readonly before: readonly string[]; readonly after: readonly string[] }
 }
@@ -113,10 +112,11 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
 }
 
 /**
- * Turns autocommit off during the work. A deadlock ends the transaction, and autocommit would commit the
- * statements queued behind it. Instead they begin a new transaction, which lacks the savepoint and is rolled
- * back. This requires `keepsConnection`: a connection returned to the pool without autocommit would lose its
- * next user's writes.
+ * Turns autocommit off during the work. Otherwise the statements queued behind a deadlock would each commit
+ * unchecked. With it off, they begin a new transaction, which lacks the savepoint and is rolled back.
+ *
+ * This requires `keepsConnection`: a connection returned to the pool without autocommit would lose its next
+ * user's writes.
  */
 function mysqlFrame({ idleMs, hasWork, keepsConnection, isGated }: TransactionFacts): TransactionFrame {
   const confines = hasWork && keepsConnection
@@ -130,8 +130,8 @@ function mysqlFrame({ idleMs, hasWork, keepsConnection, isGated }: TransactionFa
   return {
     before: [apply, 'savepoint lockkeeper'],
     probe: { sql: 'release savepoint lockkeeper', ended: '1305' },
-    // Without a gate, late statements still reach the server. So the session turns read-only, and the library
-    // gets a read-only transaction to end.
+    // A user's driver can still send statements after the work has ended. Make them fail, by leaving the
+    // library a read-only transaction.
     ownEnd: isGated
       ? { before: [], after: [restore] }
       : {

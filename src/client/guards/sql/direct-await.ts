@@ -1,8 +1,8 @@
 import type { TransactionWork } from './sql-driver.js'
 
 /**
- * Acts like `library(work)`, but awaits the work directly. The async stack trace then leads from the work to
- * our caller, whatever the library does with its promises. `@Lock` needs that trace to lend its lock.
+ * Acts like `library(work)`, but awaits the work directly, so that the work's async stack trace reaches our
+ * caller. The NestJS `@Lock` reads that trace to let a nested call share its caller's lock.
  */
 export async function awaitDirectly<Transaction>(
   library: (work: TransactionWork<Transaction>) => PromiseLike<unknown>,
@@ -20,7 +20,8 @@ export async function awaitDirectly<Transaction>(
       const working = work(transaction)
       // `onBegun` is cleared if the library is repeating the work, or has already settled.
       if (onBegun === undefined) return working
-      // Wrap `resolve`, because the stack trace would otherwise follow the library's promise.
+      // Pass an arrow function instead of `resolve` itself, or the async stack trace would follow the
+      // library's promise.
       return new Promise((resolve, reject) =>
         onBegun?.(() => working.then((value) => resolve(value), reject)),
       )

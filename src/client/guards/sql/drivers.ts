@@ -132,7 +132,8 @@ export function sqliteGuard<Database extends SqliteDatabase>(
           if (beginsTransaction(database)) throw gate.fail(endedEarly())
         }
         const watched = () => work(behindGate(database, { admit }))
-        // Avoid "begin immediate", with which a holder that freezes after a read would block all writers.
+        // Avoid "begin immediate": it takes the write lock at once, so a holder that freezes while reading
+        // would block all writers.
         const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
           transact({ run, begin: ['begin'], work: watched, release: ignore }),
         )

@@ -14,10 +14,7 @@ export class MissingFenceError extends RefusedError {
   }
 }
 
-/**
- * The rows of one claim in `lockkeeper_fences`. Each method runs in an open transaction. The `mysql` argument
- * is set only for MySQL.
- */
+/** The rows of one claim in `lockkeeper_fences`. Call each method in an open transaction. */
 export class FenceRows {
   readonly #dialect: Dialect
   readonly #fences: readonly Fence[]
@@ -59,7 +56,9 @@ export class FenceRows {
     if (missing !== undefined) throw new MissingFenceError(missing.name)
   }
 
-  /** Copies a token that the SQL procedure stored to the rows of both kinds. See `Fence`. */
+  /**
+   * Copies a token written by the stored procedure to both the lock's row and the permit's row. See `Fence`.
+   */
   async #copyOldTokens(run: RunStatement): Promise<void> {
     await this.#store(run, this.#keys, 0)
     const stored = await this.#read(run)

@@ -29,7 +29,8 @@ export function knexGuard<
       const connection = (await knex.client.acquireConnection()) as PooledConnection & PostgresClient
       // Knex handles error events only on the connections that it opened itself.
       if ('off' in connection) tolerateDisconnect(connection)
-      // Knex calls the work even if `begin` failed. Skip it then, or its error would hide that failure.
+      // Knex calls the work even if `begin` failed. Skip the work then, or its error would hide that of
+      // `begin`.
       const ifBegun = async (transaction: Transaction) =>
         transaction.isCompleted() ? undefined : await work(transaction)
       await thenRelease(

@@ -21,9 +21,10 @@ export async function describeMysql(run: RunStatement): Promise<MysqlServer> {
 
 /**
  * Returns the statement that increments each fence's transaction counter, the row named after the fence plus
- * a tab. Galera detects a holder on another node only if both change the same row. The procedure in
- * clients/sql/mysql.sql also compares the counter with its snapshot. The guard does not, so one holder's
- * parallel transactions all commit.
+ * a tab. Galera detects a holder on another node only if both change the same row.
+ *
+ * Unlike the procedure in clients/sql/mysql.sql, the guard does not compare the counter with its snapshot, so
+ * one holder's parallel transactions can all commit.
  */
 export function countTransaction(fences: readonly Fence[], server: MysqlServer): string {
   const rows = fences.map(({ name }) => {

@@ -15,9 +15,8 @@ export interface PooledConnection {
 }
 
 /**
- * Runs an ORM's transaction, and then releases its connection. The connection is reusable only if the server
- * has confirmed the end of the transaction, because TypeORM may have ended an unfinished nested transaction
- * instead.
+ * Runs an ORM's transaction, and then releases its connection. The connection is reused only if the server
+ * has confirmed the commit or rollback, because TypeORM may have ended only a nested transaction.
  */
 export async function thenRelease(
   gate: StatementGate,

@@ -58,9 +58,9 @@ export function prismaDriver<Transaction extends PrismaTransaction>(
 }
 
 /**
- * Runs Prisma operations one at a time, each only if the previous one left the transaction open. An operation
- * can be several statements, which must all precede the token check. Turning off MySQL's autocommit is not an
- * option, because Prisma returns the connection to its pool after a timeout.
+ * Runs Prisma operations one at a time, and only while the transaction is open. So nothing autocommits after
+ * a MySQL deadlock, and no statement of an operation follows the token check. Autocommit cannot just be
+ * turned off, because after a timeout Prisma would pool the connection in that state.
  */
 function oneAtATime(
   gate: StatementGate,

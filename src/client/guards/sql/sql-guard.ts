@@ -36,7 +36,7 @@ export interface SqlGuardOptions {
   readonly tablePerSchema?: boolean
 }
 
-/** The most attempts at each of the guard's own steps. */
+/** The most attempts at each of the guard's own transactions, such as storing a token. */
 const ATTEMPTS_MAX = 10
 /** The longest pause after the first conflict. It doubles with each further conflict. */
 const BACKOFF_MS = 4
@@ -136,7 +136,7 @@ export class SqlGuard<Transaction> implements FenceStore {
   ): Promise<TransactionAttempt<T>> {
     let runs = 0
     const plan: TransactionPlan<Transaction, T> = {
-      // A pool may span several Galera nodes. A node that has the token also has all commits of earlier
+      // Check that this connection's Galera node has the token. It then also has all commits of earlier
       // holders.
       prepare: async (run) => this.#mysql?.isGalera && (await rows.assertVisible(run)),
       work: (transaction) => {

@@ -22,7 +22,8 @@ export class StatementGate {
   /** True if the work ran a statement that may have committed, such as a procedure call. */
   hasPassedOpaque = false
   /**
-   * False until a statement of the guard has passed, which shows that the library sends through this gate.
+   * True once the gate has seen one of the guard's statements, which proves that the library sends through
+   * it.
    */
   isInUse = false
   /** The commit or rollback that the library has sent. */
@@ -38,7 +39,10 @@ export class StatementGate {
    * read-only.
    */
   isDirty = false
-  /** True if a statement of the work failed as it would on a standby at `serializable`. */
+  /**
+   * True if a statement of the work failed with the error by which a standby refuses the level
+   * `serializable`.
+   */
   mayBeOnStandby = false
   /** The longest time between two statements. */
   longestPauseMs = 0
@@ -68,8 +72,8 @@ export class StatementGate {
   noteError(error: unknown): void {
     if (isReadOnly(error)) this.isDirty = true
     if (!isUnsupported(error)) return
-    // A primary supports `begin` and all of the guard's statements, so a server that refuses them is a
-    // standby.
+    // A primary supports `begin` and the guard's statements, so this server is a standby: discard the
+    // connection.
     if (this.#phase === 'beginning' || this.#own !== undefined) this.isDirty = true
     else this.mayBeOnStandby = true
   }

@@ -61,7 +61,7 @@ function closeAfterFailedStart(source: { createQueryRunner?(...args: unknown[]):
         await close(connection)
         throw error
       } finally {
-        // Restore the method, because the savepoint of a nested transaction may fail without harm.
+        // Restore the method, so that a nested transaction that fails to start does not close the connection.
         runner.startTransaction = start
       }
     }

@@ -13,7 +13,7 @@ import type { ClientContext } from '../context.js'
 import { isAbort, isOutage, repeat } from '../repeat.js'
 import { HeldLeadership, type Leadership } from './leadership.js'
 
-/** Limits work that keeps failing or resigning to one attempt per second. */
+/** The least time between the starts of two terms, in case the work keeps failing or resigning. */
 const TERM_MS_MIN = 1_000
 
 /** A leadership whose signal is aborted whenever the term ends, even by a release. */
@@ -25,7 +25,7 @@ class LeaderTerm extends HeldLeadership {
     return this.#signal
   }
 
-  /** @param how completes "the work still runs after …" */
+  /** @param how the cause, for the report "the work still runs 10s after <how>" */
   abort(reason: unknown, how: string): void {
     this.watchWork(how)
     this.#ending.abort(reason)
@@ -52,7 +52,7 @@ export async function holdInTerms(
   let failures = 0
   const failing = new RepeatedFailure(context, topic, request.names[0]!)
   const reportFailure = (error: Error): never => {
-    // Do not report the first failure: it is the end of a session, which has its own event.
+    // Do not report the first failure, which is usually a lost session and has its own event.
     if (!signal.aborted && ++failures > 1) failing.report(error)
     throw error
   }

@@ -33,7 +33,7 @@ export class ParticipantCount {
   readonly #tokens = new Map<string | number, Set<number>>()
   #memberCount: number
 
-  /** `members` was read in pages, so it may already reflect changes that `memberCount` does not. */
+  /** @param members a list read in pages, which may be newer than `memberCount` */
   constructor(members: readonly ArrivedMember[], memberCount: number) {
     for (const member of members) this.add(member)
     this.#memberCount = memberCount

@@ -116,13 +116,16 @@ function successorRequest(
   { names, label, data, lockDelayMs }: Pick<EscrowedClaim, 'names' | 'label' | 'data' | 'lockDelayMs'>,
 ): AcquireRequest {
   const owner = `handoff ${randomKey(secret)}`
-  // The wait is shorter than the whole handoff, so that a suspended name is reported as a timeout, not as an
+  // Wait less than the handoff's own timeout, so that a suspended name is reported as a lock timeout, not an
   // outage.
   const waitMs = connectTimeoutMs * 0.8
   return toAcquireRequest(names, { label, data, owner, priority: PRIORITY, waitMs }, { lockDelayMs })
 }
 
-/** All adopters share the escrow session, so each derives its slot and seq from the id of its claim. */
+/**
+ * Builds the release that passes the lock to an adopter. Adopters share the escrow session, so each derives
+ * its slot and seq from its claim's id.
+ */
 function adoptionOf(token: number, successor: number): NumberedRequest {
   const slot = EXPORT_SLOT + 1 + (successor % ADOPTER_SLOTS)
   return { slot, seq: successor, operation: releaseOf(token, { successor }) }

@@ -19,7 +19,6 @@ export interface SuspendOptions extends InterventionOptions {
   readonly forMs?: number
 }
 
-/** Resolves with the number of claims that were ended. */
 export async function forceRelease(
   context: ClientContext,
   name: string,
@@ -36,7 +35,6 @@ export async function requestRelease(
   return await context.perform({ $case: 'requestRelease', value: holdersOf(name, options) })
 }
 
-/** Resolves with the number of holders that were asked to release the name. */
 export async function suspend(
   context: ClientContext,
   name: string,

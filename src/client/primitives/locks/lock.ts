@@ -151,7 +151,7 @@ export async function waitForLock(
   return heldOf(await context.acquire(HeldLock, request, options))!
 }
 
-/** See `Keeper.withLock()`. `onReleasing` is called in the turn in which the release is sent. */
+/** See `Keeper.withLock()`. `onReleasing` is called in the same turn of the event loop as the release. */
 export async function runAndRelease<T>(
   lock: Lock,
   work: (lock: Lock) => T | Promise<T>,
@@ -169,8 +169,8 @@ export async function runAndRelease<T>(
     await Promise.all([releaseQuietly(lock), onReleasing?.()])
     throw thrownByWork(error)
   }
-  // The state is `released` both after the work's own release and after the keeper closes. Only closing
-  // aborts the signal.
+  // Detect a keeper that closed during the work. The work's own release also gives `released`, but does not
+  // abort the signal.
   const wasAborted = lock.state === 'released' && lock.signal.aborted
   const isQueued = lock instanceof HeldClaim && lock.queueRelease()
   const releasing = lock.release()

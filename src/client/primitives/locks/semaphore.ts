@@ -46,8 +46,8 @@ export interface Permits extends Held {
 }
 
 /**
- * Grants a limited number of permits, in order of arrival. Claims for few permits do not pass a claim for
- * many.
+ * Grants a limited number of permits, by priority and then in order of arrival. Small claims do not overtake
+ * a large one.
  */
 export class Semaphore {
   readonly name: string

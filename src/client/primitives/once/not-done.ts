@@ -18,8 +18,8 @@ shareClass(NotDoneError, 'NotDoneError')
 const accepted = shareValue('acceptedDeclarations', new WeakSet<NotDoneError>())
 
 /**
- * Accepts each `NotDoneError` only once, because an error from an inner call says nothing about the outer
- * work.
+ * True the first time that a `NotDoneError` is passed. If an outer `once()` sees it again, it describes only
+ * the inner work.
  */
 export function acceptDeclaration(error: unknown): error is NotDoneError {
   if (!(error instanceof NotDoneError) || accepted.has(error)) return false

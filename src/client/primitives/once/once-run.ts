@@ -15,13 +15,13 @@ import { WorkClaim } from './work-claim.js'
 
 /**
  * One call of `once()`: first `take` the key, and then `finish`. The cluster identifies the call by a random
- * number, its run.
+ * number, `request.run`.
  */
 export class OnceRun {
   readonly #context: ClientContext
   readonly #request: ScopedRequest
 
-  /** @param request a `WORK` request that lacks only its run */
+  /** @param request a `WORK` request; the constructor sets its `run` */
   constructor(context: ClientContext, request: ScopedRequest) {
     this.#context = context
     this.#request = request

@@ -53,7 +53,7 @@ export const ONCE_OPTIONS = {
 
 /** How long a caller waits for its result to be stored. The keeper keeps trying afterwards. */
 const STORE_WAIT_MS = 60_000
-/** The wait is counted in steps, so that a process freeze uses up only one step. */
+/** The wait is counted in steps of this length, so that a pause of the process does not use it all up. */
 const WAIT_STEP_MS = 1_000
 
 /**

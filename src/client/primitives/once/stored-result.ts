@@ -66,7 +66,10 @@ export function decodeResult<T>(key: string, data: string): Jsonified<T> {
   throw withOutcome(new NoResultError(key, 'done', problem), 'done', result)
 }
 
-/** True for an integer that a number would round. Numbers that JavaScript wrote never match. */
+/**
+ * True for an integer that would lose digits as a JavaScript number. It is never true for output of
+ * `JSON.stringify`.
+ */
 function isRounded(literal: string): boolean {
   return /^-?\d{16,}$/.test(literal) && String(Number(literal)) !== literal
 }

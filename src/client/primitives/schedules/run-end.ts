@@ -39,7 +39,10 @@ export function endAfter(error: unknown, held: Held, signal: AbortSignal, mayRep
   return mayRepeat ? 'notDone' : 'interrupted'
 }
 
-/** False if the lock was taken by force, because whoever took it does not want the run repeated. */
+/**
+ * True if the run's lock was lost with its session. A forced release does not count, because that run should
+ * not be repeated.
+ */
 function hasLostSession({ signal: { reason } }: Held): boolean {
   return reason instanceof LockLostError && reason.note === undefined
 }

@@ -1,5 +1,6 @@
 /**
- * A keeper refuses a second schedule with the same name. The two would take turns, like one job on two hosts.
+ * A keeper refuses a second schedule with the same name, because the two would alternate like one job on two
+ * hosts.
  */
 import type { CronTimes } from '../../../platform/cron/cron-times.js'
 import { quote, RefusedError } from '../../errors.js'

@@ -12,7 +12,7 @@ import type { RunClaim } from './run-claim.js'
 import { endAfter, failureOf, type RunEnd, SUCCESS } from './run-end.js'
 import { reportSkippedRuns } from './skipped-runs.js'
 
-/** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
+/** One run. `signal` is aborted when the claim is lost, `atMost` has passed, or the keeper closes. */
 export type ScheduledRun = CurrentLock & {
   /**
    * The cron time that this run is for. It stays the same if the run starts late or is repeated on any host,
@@ -122,8 +122,8 @@ export class ScheduledJob {
   }
 
   /**
-   * Reports the runs that are skipped while this one continues. They go to `onError` only after `atMost` has
-   * passed.
+   * Reports the runs that are skipped while this one continues. `onError` gets these reports only once
+   * `atMost` has passed.
    */
   async #reportSkippedRuns(
     { name, dueMs }: RunClaim,

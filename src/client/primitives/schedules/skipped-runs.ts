@@ -15,9 +15,9 @@ interface RunInProgress {
 }
 
 /**
- * Reports the runs that are skipped during a long run. The cluster cannot, because a running host has no
- * offer waiting. Reports begin when the next run is one TTL late, and repeat at growing intervals until the
- * result is disposed of.
+ * Reports the runs that are skipped during a long run. The cluster sends such reports only to hosts that are
+ * waiting for a run. Reports begin when the next run is one TTL late, and repeat at growing intervals until
+ * the result is disposed of.
  */
 export function reportSkippedRuns(
   { clock, ttlMs }: { readonly clock: Clock; readonly ttlMs: number },

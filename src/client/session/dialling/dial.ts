@@ -33,9 +33,9 @@ export interface DialOwner {
   limitAt(address: string): number
   /** Called when no welcome has arrived in time. The owner must call `keepLate` or `fail` on the dial. */
   onTimeout(dial: SessionDial, limitMs: number, problem: Problem): void
-  /** Called when a late dial gets its welcome after all. It then replaces any other attempt. */
+  /** Called when a dial that has timed out gets its welcome after all. It then replaces any other attempt. */
   onReturned(dial: SessionDial): void
-  /** Called when a dial fails, unless it was attached or late. */
+  /** Called when a dial fails, unless its state was `attached` or `late`. */
   onFailed(dial: SessionDial, problem: Problem): void
   onWelcome(dial: SessionDial, welcome: Welcome, turn: EndedTurn): void
   onFrame(dial: SessionDial, frame: AttachResponse): void
@@ -50,7 +50,10 @@ export interface EndedTurn {
 
 /** A welcome that takes this long suggests slow disks. */
 const SLOW_WELCOME_MS = 1_000
-/** The replies of two nodes to the same commit arrive within this time of each other. */
+/**
+ * How long to wait for the old node's reply after the new node's welcome, since both may follow the same
+ * commit.
+ */
 const MOMENT_MS = 50
 
 /** One attempt to attach at one address. If it succeeds, it goes on to carry the session's stream. */
@@ -104,7 +107,7 @@ export class SessionDial implements HelloTurn {
     this.#queue.enter(this)
   }
 
-  /** Sends the hello. The queue calls this when it is this dial's turn. */
+  /** Sends the hello. The `HelloQueue` calls this when it has room. */
   start(): void {
     const owner = this.#owner
     const { clock, connector } = owner.ports
@@ -130,7 +133,7 @@ export class SessionDial implements HelloTurn {
     this.#leaveQueue()
   }
 
-  /** Ends the dial, and notifies the owner unless the dial was late or over. */
+  /** Ends the dial, and notifies the owner unless the state was `late` or `over`. */
   fail(problem: Problem): void {
     const state = this.#state
     this.close()
@@ -162,8 +165,8 @@ export class SessionDial implements HelloTurn {
   }
 
   /**
-   * Attaches, unless a learned address leads to the wrong cluster, or a new session would be opened on a
-   * rival cluster: see `rival-check.ts`.
+   * Attaches, unless a learned address leads to the wrong cluster, or a new session finds two clusters of the
+   * same name: see `rival-check.ts`.
    */
   #onWelcome(frame: AttachResponse, welcome: Welcome): void {
     const { ports, route, attemptTimeout } = this.#owner
@@ -182,8 +185,8 @@ export class SessionDial implements HelloTurn {
   }
 
   /**
-   * Attaches, but after a slow welcome first gives the old node a moment to reply, which cancels this dial.
-   * On slow disks both replies follow the same commit, and a move would cost two more writes.
+   * Attaches. After a slow welcome, it first waits briefly for the old node, whose reply cancels this dial:
+   * the disks were slow, not the node, and moving would add writes.
    */
   #attachUnlessAnswered(frame: AttachResponse, welcome: Welcome): void {
     const { clock } = this.#owner.ports
@@ -237,8 +240,8 @@ export class SessionDial implements HelloTurn {
 }
 
 /**
- * Makes a "session is over" refusal retryable if the node also denies its status. Such a node may belong to
- * another cluster.
+ * Makes a "session is over" refusal retryable. It is used when the node also refuses `GetStatus`, and so may
+ * belong to another cluster.
  */
 function unproven(refusal: RefusedError): Problem {
   if (!isSessionOver(refusal)) return refusal

@@ -38,7 +38,7 @@ const STEADY_MS = 1_000
 /**
  * Keeps one session attached to a node, preferably the leader. The old node stays attached until the new one
  * has sent its welcome, so a move interrupts nothing. At most three dials exist: one attached, one in
- * progress and one late.
+ * progress, and one that has timed out.
  */
 export class Dialer implements DialOwner {
   readonly ports: ReaderPorts
@@ -48,8 +48,8 @@ export class Dialer implements DialOwner {
   #attached: AttachedNode | undefined
   #attempt: SessionDial | undefined
   /**
-   * The oldest dial that has timed out while no node was attached. It stays open, because on slow disks its
-   * welcome arrives first.
+   * The oldest dial that has timed out while no node was attached. It stays open, because if the disks are
+   * merely slow, its welcome arrives before a newer dial's.
    */
   #late: SessionDial | undefined
   #planned: Timer | undefined
@@ -98,7 +98,10 @@ export class Dialer implements DialOwner {
     if (this.#attached !== undefined && this.#attempt?.reason === 'silence') this.#abandonAttempt()
   }
 
-  /** Called for each request. A session that was idle then considers moving to the leader. */
+  /**
+   * Called for each request. A session that has put off its move to the leader while idle now plans that
+   * move.
+   */
   onRequest(): void {
     if (!this.#attached?.isResting) return
     this.#attached.isResting = false
@@ -206,8 +209,8 @@ export class Dialer implements DialOwner {
   }
 
   /**
-   * Passes the topology to the route. A session that only borrows the route may not switch it to another
-   * cluster.
+   * Passes the topology to the route. A guest session, such as an escrow, must not switch the keeper's route
+   * to another cluster.
    */
   #teach(topology: Topology): void {
     const { clusterId, dial } = this.#attached!

@@ -4,8 +4,8 @@ import type { Problem, RenewalChannel } from '../../ports.js'
 import { type WaitingLease, WaitingLeases } from '../../renewal/waiting-leases.js'
 
 /**
- * The most hellos in flight to one address: enough to fill a log entry, but too few to delay a renewal behind
- * them.
+ * The most hellos in flight to one address. That is enough to fill a log entry, without holding up the
+ * renewals behind them.
  */
 export const HELLOS_MAX = 256
 
@@ -24,8 +24,8 @@ const queues = new WeakMap<Clock, Map<string, HelloQueue>>()
 
 /**
  * Limits the hellos that one process has in flight to one address. When a node fails, all its sessions move
- * at once, and a hello costs far more than a batched renewal. So they take turns, open sessions before new
- * ones. Each welcomed session renews those that still wait, so that they do not expire in the queue.
+ * at once, and a hello costs far more than a batched renewal. So sessions queue here, existing ones before
+ * new ones. Those that wait are renewed in batches over the connections of those already welcomed.
  */
 export class HelloQueue {
   readonly #clock: Clock
@@ -59,7 +59,7 @@ export class HelloQueue {
     return this.#isCrowded
   }
 
-  /** Queues the turn, and may start it synchronously if there is room. */
+  /** Queues a session's hello, and may start it synchronously if there is room. */
   enter(turn: HelloTurn): void {
     this.#listOf(turn).append(turn)
     if (turn.lease !== undefined) {
@@ -71,8 +71,8 @@ export class HelloQueue {
   }
 
   /**
-   * Call this once for each turn, when it fails, is given up or is welcomed. After a welcome, pass the new
-   * channel.
+   * Call this once for each `enter`, when the hello fails, is given up or is welcomed. After a welcome, pass
+   * the new channel.
    */
   leave(turn: HelloTurn, channel?: RenewalChannel): void {
     if (this.#listOf(turn).has(turn)) this.#listOf(turn).remove(turn)
@@ -88,8 +88,7 @@ export class HelloQueue {
   }
 
   /**
-   * Fails all waiting turns after a hello has timed out, so that they do not each wait for the same dead
-   * node.
+   * Fails all queued hellos after one has timed out, so that they do not each wait for the same dead node.
    */
   failWaiting(problem: Problem): void {
     for (const turn of [...this.#resuming, ...this.#opening])
@@ -105,8 +104,8 @@ export class HelloQueue {
   }
 
   /**
-   * Admits the next turns after pending input has been read, because a late reply may make their moves
-   * unnecessary.
+   * Starts the next hellos only after pending input has been read, because a reply from a session's old node
+   * may cancel its move.
    */
   #admitSoon(): void {
     if (this.#isAdmitting) return

@@ -14,11 +14,14 @@ export type DialReason = 'unattached' | 'silence' | 'refusal' | 'leaderless' | '
 export interface DialSituation {
   readonly attached: { readonly nodeId: number; readonly forMs: number } | undefined
   readonly leaderId: number
-  /** The leader that the session last tried to move to, or 0 once that has sent a welcome. */
+  /**
+   * The leader that the session last tried to move to. It is reset to 0 once the session attaches there, or
+   * no leader is known.
+   */
   readonly triedLeader: number
   /**
-   * True if the session attached along with many others, and has made no request since. It then gains nothing
-   * by moving to the leader.
+   * True if the session attached while hellos were queued, and has made no request since. It then postpones
+   * its move to the leader.
    */
   readonly isResting: boolean
   readonly failures: number

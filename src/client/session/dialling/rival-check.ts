@@ -5,9 +5,8 @@ import type { Connector } from '../../ports.js'
 import { areRivals, isAlone, type NodeSelf } from '../../reading/rivals.js'
 
 /**
- * Returns the addresses to ask about a rival cluster before a session is opened at `node`. There are none
- * unless `node` is its cluster's only member, in which case it may have lost its disk and founded a new
- * cluster.
+ * Returns the addresses to ask, before opening a session at `node`, whether another cluster has the same
+ * name. The list is empty unless `node` is its cluster's only member, as after losing its disk.
  */
 export function addressesToAsk(node: NodeSelf, address: string, { seeds, topology }: Route): string[] {
   if (!isAlone(node)) return []
@@ -17,8 +16,8 @@ export function addressesToAsk(node: NodeSelf, address: string, { seeds, topolog
 }
 
 /**
- * Asks the addresses for their status, and resolves with an error if one of them is in a rival cluster of
- * `node`. Resolves with undefined otherwise, and never rejects.
+ * Asks each address for its status. Resolves with an error if one is in a different cluster with the same
+ * name as `node`'s, and otherwise with undefined. Never rejects.
  */
 export function findRival(
   connector: Pick<Connector, 'call'>,
@@ -37,8 +36,8 @@ export function findRival(
 }
 
 /**
- * Returns the founding id for the hello of an open session, so that a rival cluster cannot end the session:
- * see `ClientHello.foundingId`.
+ * Returns the founding id for an open session's hello. A recreated cluster then refuses with `WRONG_CLUSTER`,
+ * instead of reporting the session as ended.
  */
 export function foundingOf({ topology, cluster }: Route): Pick<ClientHello, 'foundingId'> {
   const foundingId = cluster?.foundingId
