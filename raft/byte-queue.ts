@@ -1,5 +1,5 @@
 const PAGE_BYTES = 64 * 1024
-/** The limit on spare pages, which is enough for the pages that a typical compaction frees. */
+/** The limit on spare pages. It covers what a typical compaction frees. */
 const SPARE_PAGES_MAX = 64
 
 /**

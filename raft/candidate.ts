@@ -12,8 +12,8 @@ const RETRY_SHARE = 1 / 4
  * Requests votes (§3.4), first in a pre-vote (§9.6). A pre-vote asks whether a majority *would* vote for this
  * node, without entering the next term, so that a node that can't win doesn't disturb the cluster.
  *
- * When an election times out, the next pre-vote begins. Late votes still count until that pre-vote succeeds,
- * so the timeout need not allow for slow disks.
+ * When an election times out, a new pre-vote begins. Late votes for the election still count until that
+ * pre-vote succeeds, so the timeout need not allow for slow disks.
  */
 export class CandidateRole implements RoleState {
   readonly kind = 'candidate'
@@ -60,8 +60,8 @@ export class CandidateRole implements RoleState {
   }
 
   /**
-   * A candidate that has only asked for pre-votes ignores votes, because it may already have led in this
-   * term.
+   * Counts a vote, unless this candidate has only asked for pre-votes. The vote is then from an earlier
+   * election, which this node may already have won.
    */
   voteReceived(voter: NodeId, granted: boolean): Transition {
     if (this.#campaign === 'pre_vote') return 'stay'

@@ -9,8 +9,8 @@ export interface RaftConfig {
   readonly id: NodeId
   readonly heartbeatTicks: number
   /**
-   * The interval at which vote requests and signs of life are repeated. `heartbeatTicks` applies if it is
-   * shorter.
+   * The interval at which candidates repeat vote requests, and followers with slow disks send signs of life.
+   * It is capped at `heartbeatTicks`.
    */
   readonly repeatTicks: number
   /** The minimum election timeout. Each timeout is chosen at random, up to twice this value. */
@@ -27,8 +27,8 @@ export interface RaftConfig {
   /** The limit on reads that wait for confirmation. Further reads are refused. */
   readonly pendingReadsMax: number
   /**
-   * If true, a leader's no-op lists the members unless an earlier entry does. A founding member may then
-   * start with `NO_MEMBERS` too.
+   * If true, a leader's no-op lists the members unless an earlier entry does. A founding member can then
+   * start with `NO_MEMBERS`, like a joining node.
    */
   readonly logsFirstMembers?: boolean
 }

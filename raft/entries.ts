@@ -5,10 +5,7 @@ import type { Configuration, Entry, LogIndex, Term } from './types.js'
 const ENTRY_OVERHEAD_BYTES = 64
 /** Committed entries are packed once this many entries or bytes have accumulated. */
 const PACKED_AT_ONCE = { entries: 32, bytes: 256 * 1024 } as const
-/**
- * Beyond this many unpacked entries, the oldest are packed even if uncommitted. This equals the limit on
- * entries in flight to a follower.
- */
+/** Beyond this many unpacked entries, the oldest are packed even if uncommitted. */
 const UNPACKED_MAX = 4_096
 /** An iteration unpacks this many entries at a time. */
 const UNPACKED_AT_ONCE = 32
@@ -108,7 +105,7 @@ export class Entries implements Iterable<Entry> {
     if (this.#unpacked.length > UNPACKED_MAX) this.#pack(this.#lastPacked + PACKED_AT_ONCE.entries)
   }
 
-  /** The entries up to `index` will rarely be read again, and may be packed. */
+  /** Marks the entries up to `index` as rarely read, so that they may be packed. */
   allowPacking(index: LogIndex): void {
     const count = index - this.#lastPacked
     if (count <= 0) return

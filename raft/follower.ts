@@ -27,7 +27,7 @@ export class FollowerRole implements RoleState {
   #match: LogIndex = 0
   /**
    * The responses of this step: one for all accepted appends, and one for the last refused append. They are
-   * dropped when this role ends, so they never outlive their term.
+   * dropped when this role ends.
    */
   #accepted: AppendEntriesResponse | undefined
   #refused: AppendEntriesResponse | undefined
@@ -49,8 +49,8 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * True shortly after a slow disk has delayed this node's vote. The vote may have decided the election, and
-   * the winner needs time to announce itself.
+   * True shortly after a slow disk has delayed this node's vote. Pre-votes are refused meanwhile, so that the
+   * winner has time to announce itself.
    */
   get awaitsWinner(): boolean {
     return this.#node.now < this.#awaitsWinnerUntil
@@ -61,8 +61,8 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * Stops one tick short of the timeout. After a stall, the driver then reads any waiting heartbeat before
-   * the timeout can fire.
+   * The number of ticks that the driver may sleep. The last tick before the election timeout comes
+   * separately, so that a stalled driver first reads any waiting heartbeat.
    */
   get quietTicks(): number {
     const untilTimeout = this.#timeoutTicks - this.#elapsedTicks
@@ -90,9 +90,8 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * Called after a peer's checkpoint has replaced the log. The checkpoint is committed, so it matches the log
-   * of every leader that can still commit. A leader that lacks part of it is outdated, and a majority refuses
-   * that leader.
+   * Called after a peer's checkpoint has replaced the log. The checkpoint is committed, so it counts as
+   * matching the leader's log. A leader that lacks part of it is outdated, and can commit nothing.
    */
   onRestored(): void {
     this.#match = this.#node.log.lastIndex
@@ -165,8 +164,8 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * The delay is random, because all followers may lose their leader or finish their writes at the same
-   * moment.
+   * Schedules a pre-vote after a random delay, so that followers that lose their leader together do not
+   * campaign together.
    */
   #campaignSoon(): Transition {
     this.#timeoutTicks = this.#elapsedTicks + 1 + this.#node.randomBelow(this.#node.config.disconnectTicks)
@@ -174,9 +173,9 @@ export class FollowerRole implements RoleState {
   }
 
   /**
-   * Sends a sign of life once per repeat interval while responses wait for a slow disk. The leader can safely
-   * confirm reads with it: the term on disk is never later than the term in memory, so this node has not
-   * voted for a later leader.
+   * Tells the leader that this node is alive while its responses wait for a slow disk. This may confirm reads
+   * without a write: the term on disk is never later than the term in memory, so this node has not voted for
+   * a later leader.
    */
   #showLife(round: number): void {
     const { now, config, log, output, term } = this.#node

@@ -14,9 +14,9 @@ import type {
 /** An event that a node handles in a step. */
 export type Input =
   /**
-   * One tick of the local clock has passed. A driver that has stalled does not replay the `missed` ticks,
-   * because messages may be waiting in its sockets. Missed ticks count only towards the next heartbeat, since
-   * the followers' clocks have kept running.
+   * One tick of the local clock has passed. After a stall, the driver reports the skipped ticks as `missed`
+   * instead of replaying them, so that no timeout fires before it has read its sockets. Missed ticks only
+   * bring the next heartbeat forward.
    */
   | { readonly kind: 'tick'; readonly missed?: number }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
@@ -36,8 +36,8 @@ export type Input =
    */
   | { readonly kind: 'compact'; readonly index: LogIndex }
   /**
-   * A peer's checkpoint has replaced this node's log and checkpoint on disk. `canRestore(start)` must have
-   * returned true, with no step or write since. This input must come first in its step.
+   * A peer's checkpoint has replaced this node's log and checkpoint on disk. This input must come first in
+   * its step, with no step or write since `canRestore(start)` returned true.
    */
   | { readonly kind: 'restored'; readonly start: LogStart }
   /** The transfer of a snapshot to this peer has ended, whether or not the snapshot arrived. */
@@ -60,9 +60,7 @@ export type LeaderRequest =
 
 /** A request without effect. It may succeed later, or on another node. */
 export interface IgnoredRequest {
-  /**
-   * The very object that was passed to `step`. A failed transfer may have been requested in an earlier step.
-   */
+  /** The same object that was passed to `step`. For a failed transfer, that may have been an earlier step. */
   readonly request: LeaderRequest
   readonly reason: IgnoredReason
 }

@@ -10,13 +10,11 @@ import type { Configuration, LogIndex, NodeId } from './types.js'
 
 const NO_OP = new Uint8Array(0)
 /**
- * A leader with a stalled disk hands over once the stall has lasted this many times as long as any commit
- * during it.
+ * A leader hands over once its disk has stalled for this many times as long as the slowest commit during the
+ * stall.
  */
 const OUTPACED_FACTOR = 4
-/**
- * With slow disks, a transfer may take this many times as long as a majority needs to commit the whole log.
- */
+/** With slow disks, a transfer may take this many times as long as it waited for the log to be committed. */
 const TRANSFEREE_FACTOR = 3
 
 type ReconfigureRequest = Extract<LeaderRequest, { kind: 'reconfigure' }>
@@ -48,8 +46,8 @@ export class LeaderRole implements RoleState {
   #heartbeatDue = false
   #transfer: Transfer | undefined
   /**
-   * The first tick at which a transfer may begin. A failed transfer blocks the next one until the tick after
-   * that step, so that the driver learns of the failure and its waiting proposals go first.
+   * The first tick at which a transfer may begin. After a failed transfer, the next must wait for a tick, so
+   * that the driver's waiting proposals go first.
    */
   #nextTransferAt = 0
   /** The index of the newest configuration whose commit has been handled. */
@@ -74,7 +72,9 @@ export class LeaderRole implements RoleState {
     return this.#node.config.id
   }
 
-  /** A leader knows which entries are committed only once its no-op is committed (§6.4). */
+  /**
+   * True once this leader's no-op is committed. Only then does it know which entries are committed (§6.4).
+   */
   get serving(): boolean {
     return this.#node.log.commitIndex >= this.#noOpIndex
   }
@@ -262,8 +262,8 @@ export class LeaderRole implements RoleState {
   }
 
   /**
-   * Asks the voter with the longest log to take over, so that the cluster need not wait for an election
-   * timeout.
+   * Steps down, and asks the voter with the longest log to take over, so that the cluster need not wait for
+   * an election timeout.
    */
   #stepDown(): Transition {
     let transferee: NodeId | undefined

@@ -82,8 +82,8 @@ export class Log {
   }
 
   /**
-   * Returns undefined if the log has no such entry. The exception is `start.index`, whose term is kept after
-   * compaction.
+   * Returns the entry's term, or undefined if the log lacks the entry. The term of `start.index` is kept
+   * after compaction.
    */
   termAt(index: LogIndex): Term | undefined {
     if (index === this.#start.index) return this.#start.term
@@ -139,12 +139,10 @@ export class Log {
   }
 
   /**
-   * Returns the highest index up to `index` whose term is at most `term`, or an index before the start if
-   * that entry was compacted.
+   * Returns the last index at which this log can match a log that has `term` at `index`: the highest index up
+   * to `index` whose term is at most `term`. If that entry was compacted, the result precedes the start.
    *
-   * Terms never decrease along a log, so this is the last point at which this log can match a log that has
-   * `term` at `index`. Leader and follower both use it, so that each refused append skips at least a whole
-   * term (§3.5).
+   * Leader and follower both use this, so that each refused append skips at least a whole term (§3.5).
    */
   lastWithTermAtMost(index: LogIndex, term: Term): LogIndex {
     if (index < this.#start.index || term < this.#start.term) return Math.min(index, this.#start.index - 1)

@@ -115,10 +115,7 @@ export interface ReadIndexResponse {
   readonly index: LogIndex
 }
 
-/**
- * The leader transfers its leadership: the receiver, which has the leader's whole log, campaigns at once
- * (§3.10).
- */
+/** The leader transfers its leadership by asking the receiver to campaign at once (§3.10). */
 interface TimeoutNow {
   readonly kind: 'timeout_now'
   readonly term: Term

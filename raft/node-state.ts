@@ -7,8 +7,7 @@ import { OutputBuffer } from './output-buffer.js'
 import { type Configuration, type HardState, NOBODY, type NodeId, TERM_MAX, type Term } from './types.js'
 
 /**
- * A disk that finishes no write for this many election timeouts counts as frozen. The defaults leave room for
- * two syncs of 3 s.
+ * A disk that finishes no write for this many election timeouts counts as frozen. By default that is 7.2 s.
  */
 const FROZEN_TIMEOUTS = 12
 
@@ -51,7 +50,7 @@ export class NodeState {
     return this.log.configurations.newest.index <= this.log.commitIndex
   }
 
-  /** Learners and non-members never campaign, and no node campaigns once the terms are used up. */
+  /** False for learners and non-members, and once the term has reached `TERM_MAX`. */
   get canCampaign(): boolean {
     return this.#mayBeVoter && this.term < TERM_MAX
   }

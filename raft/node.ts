@@ -30,8 +30,8 @@ import {
 import { isWellFormed } from './well-formed.js'
 
 /**
- * One message can raise the term by at most this fraction of the remaining terms. See "Peers that break the
- * protocol" in README.md.
+ * One message can raise the term by at most this fraction of the distance to `TERM_MAX`. See "Peers that
+ * break the protocol" in README.md.
  */
 const TERM_LEAP_SHARE = 1 / 2 ** 16
 
@@ -144,7 +144,7 @@ export class RaftNode {
 
   /**
    * Returns the highest index to which the log can be compacted while keeping `bytesKept` of the entries up
-   * to `index`. If they are smaller than that, returns the current start.
+   * to `index`. Returns the current start if the log has fewer bytes.
    */
   compactionIndex(index: LogIndex, bytesKept: number): LogIndex {
     return this.#state.log.compactionIndex(index, bytesKept)
@@ -261,8 +261,8 @@ export class RaftNode {
   }
 
   /**
-   * Enters the later term of a peer (§3.3) and returns true. If elections can't have reached that term,
-   * raises the term only part of the way and returns false, so that no message can use up the terms.
+   * Enters the later term of a peer (§3.3) and returns true. If the term is implausibly far ahead, goes only
+   * part of the way and returns false, so that no message can push the term to `TERM_MAX`.
    */
   #enterLaterTerm(from: NodeId, term: Term): boolean {
     const { term: before, output } = this.#state
@@ -322,8 +322,8 @@ export class RaftNode {
    * Answers whether this node would grant its vote (§9.6). This changes no state, so the response need not
    * wait for a write.
    *
-   * The answer is no while the term or vote is being written, or a late vote is on its way: an election is
-   * then in progress, and a new one would interrupt it.
+   * The answer is no while the term or vote is being written, and shortly afterwards if that write was slow,
+   * so that the election in progress can finish.
    */
   #respondToPreVote(from: NodeId, { term, lastIndex, lastTerm }: RequestVote): void {
     const { log, output, term: current, hardStatePersisted } = this.#state
@@ -388,8 +388,8 @@ export class RaftNode {
   }
 
   /**
-   * Responds with the current term and round 0. The sender may lead this term by now, and must not mistake a
-   * round of its earlier term for a current one.
+   * Responds with the current term, and round 0 instead of the request's round. The sender may lead this term
+   * by now, and an old round could wrongly confirm its reads.
    */
   #refuseStaleAppend(from: NodeId): void {
     const { term, output } = this.#state

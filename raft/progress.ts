@@ -97,8 +97,9 @@ export class Progress {
   }
 
   /**
-   * Enters the snapshot state and returns true if the follower needs compacted entries. While a probe is
-   * unanswered, that need is not certain, so the leader first probes at `start`.
+   * Enters the snapshot state and returns true if the follower needs compacted entries. If a probe is
+   * unanswered, it returns false and moves the probe to `start`, because the follower may have more than
+   * assumed.
    */
   beginSnapshotIfNeeded(start: LogIndex): boolean {
     if (!this.needsSnapshot(start)) return false
@@ -109,8 +110,8 @@ export class Progress {
   }
 
   /**
-   * Returns to probing. Unless the follower has acknowledged the snapshot, entries wait for its response to
-   * the next heartbeat.
+   * Returns to probing. If the follower has not acknowledged the snapshot, it gets no entries until it
+   * responds to a heartbeat.
    */
   snapshotEnded(): void {
     if (this.#state !== 'snapshot') return

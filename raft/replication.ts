@@ -4,8 +4,8 @@ import { Progress } from './progress.js'
 import type { LogIndex, NodeId } from './types.js'
 
 /**
- * Limits on the number of entries in one append, and in flight to one follower. Even a tiny entry costs as
- * much to write as 1 KiB, and a follower may write all entries in flight in one turn of its event loop.
+ * Limits on the number of entries in one append, and in flight to one follower. Byte limits are not enough: a
+ * tiny entry costs as much to write as 1 KiB, and too many would block the follower's event loop.
  */
 const APPEND_ENTRIES_MAX = 1_024
 const INFLIGHT_ENTRIES_MAX = 4_096
@@ -54,8 +54,8 @@ export class Replication {
    * index.
    *
    * Learners get entries only once the leader's no-op is committed. Otherwise a learner's log could end in a
-   * later term than those of all surviving voters. It could not campaign, yet would refuse its vote to a
-   * candidate whose log has promoted it.
+   * later term than any surviving voter's. It could not campaign, yet would refuse a candidate that needs its
+   * vote after promoting it.
    */
   sendUpdates(heartbeatDue: boolean, round: number, noOpIndex: LogIndex): void {
     const { start, lastIndex, commitIndex } = this.#node.log

@@ -5,9 +5,9 @@ import { isVoter } from './membership.js'
 import type { Configuration, Entry, LogIndex, NodeId, Term } from './types.js'
 
 /**
- * Checks the four properties of figure 3.2 that concern more than one node, and the rules of chapter 4 on
- * which they rest. It remembers the whole history of a cluster, across crashes and compactions. Pass it every
- * output of every node.
+ * Checks the four safety properties of figure 3.2 that concern more than one node, and the rules for changing
+ * members (§4). It remembers a cluster's whole history, across crashes and compactions. Pass it every output
+ * of every node.
  */
 export class SafetyChecker {
   readonly #leaders = new Map<Term, NodeId>()
@@ -102,7 +102,7 @@ export class SafetyChecker {
     let prev = index - 1
     while (prev > node.start.index && node.entryAt(prev)!.config === undefined) prev--
     const before = prev > node.start.index ? node.entryAt(prev)!.config! : node.start.config
-    // A no-op that repeats the first members changes nothing.
+    // The first no-op may list the founding members, which is not a change.
     if (prev === 0 && isSameConfiguration(before, config)) return
     const figures = { id: node.id, index, config }
     assert(

@@ -9,10 +9,7 @@ export const NOBODY: NodeId = 0
 /** Raft's logical time (§3.3). The first term is 1; 0 means "before any term". */
 export type Term = number
 
-/**
- * The highest term, which fits into the six bytes in which drivers store a term. Elections alone never reach
- * it.
- */
+/** The highest term. It fits into the six bytes that a term has on disk. Elections alone never reach it. */
 export const TERM_MAX: Term = 2 ** 48 - 1
 
 /** A position in the log (§3.3). The first entry has index 1; 0 means "before the log". */

@@ -6,9 +6,9 @@ export interface PoolLimits {
 }
 
 /**
- * A budget of bytes that many holders share. Each holder may have as much as is still free (dynamic
- * thresholds, Choudhury and Hahne 1998). So one greedy holder gets half of the pool, nine get a tenth each,
- * and there is always room for one more.
+ * A budget of bytes that many holders share. Each holder may have as many bytes as remain free (dynamic
+ * thresholds, Choudhury and Hahne 1998). So one greedy holder gets half of the pool, and nine get a tenth
+ * each, which leaves room for a newcomer.
  */
 export class BytePool {
   bytes = 0
@@ -30,8 +30,8 @@ export class PoolShare {
   }
 
   /**
-   * True if the holder may take no more. A full share is never empty, so the holder need only check again
-   * when it gives bytes back.
+   * True if the holder may take no more. A full share always has bytes to give back, so the holder can wait
+   * until then to check again.
    */
   get isFull(): boolean {
     const { totalBytes, shareBytesMin, shareBytesMax } = this.pool.limits

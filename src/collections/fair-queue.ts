@@ -1,6 +1,6 @@
 import { Fifo } from './fifo.js'
 
-/** The bytes that a flow may take in one turn. */
+/** The bytes that a flow may dequeue in each round of a `FairQueue`. */
 export const QUANTUM_BYTES = 4 * 1024
 
 export interface Queued<T> {
@@ -19,17 +19,19 @@ interface Flow<T> {
 /**
  * A bounded queue that many flows share. The items of one flow keep their order. Flows take turns by bytes
  * (deficit round robin, Shreedhar and Varghese 1996), so a small flow does not wait for the backlog of
- * another. After a large item, a flow skips rounds without being visited, so `take` stays fast with many
- * flows.
+ * another.
  *
- * A flow may hold as much as is still free (dynamic thresholds, Choudhury and Hahne 1998). So one flow never
- * has more than half of the queue, and small flows are refused last.
+ * A flow may hold as many bytes as remain free (dynamic thresholds, Choudhury and Hahne 1998). So one flow
+ * gets about half of the queue at most, and small flows are refused last.
  */
 export class FairQueue<T> {
   readonly #bytesMax: number
   /** The flows that have items. */
   readonly #flows = new Map<unknown, Flow<T>>()
-  /** The flows that have a turn in each round, in the order of their turns. */
+  /**
+   * The flows that have a turn in each round, in order. After a large item, a flow skips rounds without being
+   * visited.
+   */
   readonly #byRound = new Map<number, Fifo<Flow<T>>>()
   #round = 0
   #bytes = 0
@@ -87,7 +89,7 @@ export class FairQueue<T> {
     this.#bytes = 0
   }
 
-  /** Gives the flow the last turn of the round that is `rounds` ahead. */
+  /** Puts the flow last in the round that is `rounds` ahead. */
   #schedule(flow: Flow<T>, rounds: number): void {
     const turns = this.#byRound.get(this.#round + rounds) ?? new Fifo()
     turns.push(flow)

@@ -1,6 +1,6 @@
 import { type Linked, LinkedList } from './linked-list.js'
 
-/** The time that a user gets in one round. */
+/** The running time that a user gets in each round of a `FairScheduler`. */
 export const QUANTUM_MS = 0.125
 /**
  * The most time that is charged for one item. A measurement may include garbage collection or other
@@ -35,7 +35,7 @@ interface UserShare<Item> extends Linked<UserShare<Item>> {
  */
 export class FairScheduler<Item> {
   /**
-   * A user without items stays here until it has paid for any overrun. Otherwise it could avoid paying by
+   * A user without items stays here until its overrun is paid off. Otherwise it could escape the charge by
    * adding one item at a time.
    */
   readonly #byUser = new Map<string, UserShare<Item>>()

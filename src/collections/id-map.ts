@@ -2,8 +2,8 @@ import { assert } from '../../raft/assert.js'
 
 const CHUNK_MAX = 128
 /**
- * After a merge, the sweep pauses for this many deletions, because a merge takes up to 0.2 ms. The sweep
- * still keeps up, since a chunk needs more deletions than this to become sparse.
+ * After merging two chunks, which takes up to 0.2 ms, the sweep pauses for this many deletions. It still
+ * keeps up, because a chunk needs more deletions than this to become sparse.
  */
 const DELETIONS_PER_MERGE = 48
 
@@ -80,8 +80,8 @@ export class IdMap<V extends object> {
   }
 
   /**
-   * Takes one step of the sweep. Merging right at the deleted id would let a client cause a merge with every
-   * deletion.
+   * Examines the next pair of chunks, and merges them if they are sparse. Merging at the deleted id instead
+   * would let a client force a merge with every deletion.
    */
   #sweep(): void {
     const chunks = this.#chunks

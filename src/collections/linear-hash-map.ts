@@ -21,9 +21,9 @@ type BucketPage<E> = (E | undefined)[]
  * by one bucket at a time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it
  * shrinks.
  *
- * A Map is rehashed as a whole, which takes 100 ms for a million entries. Until then it keeps deleted
- * entries, so repeatedly adding and deleting a key slows down every lookup in its bucket. So a Map with
- * thousands of keys that clients add and delete must not be read while a log entry is applied.
+ * A built-in Map is rehashed as a whole, which takes 100 ms for a million entries. Between rehashes it keeps
+ * deleted entries, which slow down lookups in their bucket. So applying a log entry must not read a Map with
+ * thousands of keys that clients add and delete.
  *
  * Lock names must not even pass through a small Map or Set. Node.js 26 would add them to its table of
  * interned strings, which is also rehashed as a whole, and is scanned in the pause of every full garbage

@@ -8,11 +8,10 @@ export interface Linked<T> {
 
 /**
  * An intrusive linked list: the items hold the links, so an item can be in only one list. Unlike a Set, it is
- * never rehashed, and its first item is read in constant time. A Set keeps deleted entries until it is three
- * quarters empty, and each iteration must skip them.
+ * never rehashed, and finds its first item without skipping deleted entries.
  *
- * The list also keeps no garbage alive. V8 rehashes an old Set or Map into the old generation, where each
- * discarded table keeps its items until the next full collection.
+ * It also keeps no removed item alive. When V8 rehashes a long-lived Set or Map, the discarded table retains
+ * its items until the next full garbage collection.
  */
 export class LinkedList<T extends Linked<T>> {
   #first: T | undefined

@@ -26,7 +26,7 @@ interface KeyNode<K> {
 /**
  * The keys of a map in ascending order, so that a page of keys can be read without sorting them all. Keys
  * change far more often than they are listed, so changes are buffered until the next read, or until there are
- * many. A key that is added and removed in between never enters the tree.
+ * many. An addition and a removal of one key cancel out in the buffer.
  */
 export class OrderedKeys<K extends number | string> {
   readonly #hashOf: (key: K) => number
@@ -104,8 +104,8 @@ function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
     }
   }
   if (keys.length <= NODE_MAX) return undefined
-  // Copy the lower half: a shortened array would keep its memory, and ascending keys would never fill it
-  // again.
+  // Copy the lower half instead of truncating the array, which would keep its capacity. With ascending keys,
+  // that space would stay unused.
   node.keys = keys.slice(0, NODE_MAX / 2)
   return { keys: keys.slice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
 }

@@ -16,8 +16,7 @@ import type { ProposalBatch } from './ports/proposal-batch.js'
 export interface ApplyBudget {
   readonly ms: number
   /**
-   * This limit also bounds the replies to clients that follow in the same turn. Each entry counts as one
-   * extra command.
+   * The limit on applied commands, and thereby on replies to clients. Each entry counts as one extra command.
    */
   readonly commands: number
   /**
@@ -28,9 +27,9 @@ export interface ApplyBudget {
 }
 
 /**
- * The time is short, so that a node with a backlog still hears its leader and acknowledges new entries.
- * `backlogBytes` is about the longest log that a leader keeps by default (`LogWindow`), so it is rarely
- * reached.
+ * `ms` is short, so that a node with a backlog still hears its leader and acknowledges new entries.
+ * `backlogBytes` is rarely reached, because it is about the most log that a leader keeps by default
+ * (`LogWindow`).
  */
 export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 128 * 1024 * 1024 }
 
@@ -63,7 +62,7 @@ export interface ApplierParts {
 
 export interface ApplierHandlers {
   readonly onApplied: (applied: AppliedEntry) => void
-  /** Called if a node has proposed a command that it may not propose: see `commandsOf`. */
+  /** Called if a node has proposed a command without the right to do so: see `commandsOf`. */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
   /** Called when migrated entries have replaced the state machine. */
   readonly onReplaced: () => void
@@ -108,7 +107,7 @@ export class Applier {
     this.#appliedAtMs = clock.nowMs()
   }
 
-  /** When the state machine last took the cluster time from an entry, on this node's monotonic clock. */
+  /** The monotonic time at which the state machine last took the cluster time from an entry. */
   get appliedAtMs(): number {
     return this.#appliedAtMs
   }
@@ -182,8 +181,8 @@ export class Applier {
     const isFirstOfTerm = entry.term !== this.term
     this.index = entry.index
     this.term = entry.term
-    // A new leader continues from the last logged time, however old, so the estimate of the cluster time
-    // restarts here.
+    // A new leader continues from the last logged time, however old, so the time elapsed since that entry
+    // must not count.
     if (isFirstOfTerm) this.#appliedAtMs = beganMs
     const isForMachine = entry.payload.length > 0 && entry.config === undefined
     const count = isForMachine ? this.#perform(entry, beganMs) : 0

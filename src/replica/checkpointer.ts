@@ -23,8 +23,9 @@ const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
  */
 const SHARE_OF_INTERVAL = 0.8
 /**
- * The next checkpoint waits until the log has grown by this share of the last checkpoint's size, up to
- * `INTERVALS_MAX` intervals, because a small request can change a large record (thesis §5.1.2).
+ * The next checkpoint waits until the log has grown by this share of the last checkpoint's size, but by at
+ * most `INTERVALS_MAX` intervals. Otherwise small requests that change large records would cause excessive
+ * writing (thesis §5.1.2).
  */
 const SHARE_OF_CHECKPOINT = 1 / 8
 const INTERVALS_MAX = 8
@@ -33,7 +34,7 @@ const OVERDUE_INTERVALS = 16
  * The checkpoint after a change of members or disks waits this long, because further changes often follow.
  */
 const MEMBERS_MS = 1_000
-/** How long an orderly stop waits for its checkpoint: twice the time of a usual one. */
+/** How long an orderly stop waits for its checkpoint. */
 const FINAL_MS_MAX = 1_000
 
 export interface MachineAtEntry {
@@ -53,9 +54,7 @@ interface CheckpointInProgress extends MachineAtEntry {
 }
 
 interface CheckpointRequest {
-  /**
-   * Called when the checkpoint is on disk. The next checkpoint is not written until the result has settled.
-   */
+  /** Called when the checkpoint is on disk. If it returns a promise, the next checkpoint waits for it. */
   readonly onDurable: (checkpoint: CheckpointInProgress) => Promise<void> | void
   readonly reject: (reason: Error) => void
 }
@@ -121,16 +120,16 @@ export class Checkpointer {
   }
 
   /**
-   * True if the log has far outgrown the checkpoint in progress. The whole log stays in memory until it is
-   * compacted.
+   * True if the log has grown far too much during the checkpoint in progress. The log cannot be compacted
+   * meanwhile, and stays in memory.
    */
   get isOverdue(): boolean {
     return this.#bytes >= OVERDUE_INTERVALS * this.#intervalBytes && this.#inProgress !== undefined
   }
 
   /**
-   * Begins a checkpoint if one is due. On a slow disk it is postponed as long as possible, because compaction
-   * delays the next log write by a sync.
+   * Begins a checkpoint if one is due. On a slow disk it is postponed, because the compaction that follows
+   * would delay a log write by one sync.
    */
   onApplied(entry: Entry, machine: ReadonlyMachine, isDiskSlow = false): void {
     this.#bytes += entryBytes(entry)
@@ -202,7 +201,7 @@ export class Checkpointer {
     this.#beginIfRequested()
   }
 
-  /** Begins nothing new. Resolves when the write in progress is done. */
+  /** Stops checkpointing. Resolves when the write in progress is done. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#membersTimer?.cancel()
@@ -221,8 +220,8 @@ export class Checkpointer {
   }
 
   /**
-   * True if the entry changed the members, their disks, the founding id or the access rules. It then gets a
-   * checkpoint soon, because a restarting node needs these first.
+   * True if the entry changed the members, their disks, the founding id or the access rules. A restarting
+   * node needs these before anything else, so a checkpoint follows soon.
    */
   #isAboutMembers({ index, config }: Entry, { membersRevision }: ReadonlyMachine): boolean {
     const before = this.#membersRevision
@@ -293,8 +292,8 @@ export class Checkpointer {
   }
 
   /**
-   * True if the log grows faster than this checkpoint advances, or if more than a slice of its remaining
-   * records have changed again.
+   * True if the log grows faster than this checkpoint advances, or if more than `SLICE_RECORDS` of its
+   * unwritten records have changed since it began.
    */
   #isBehind({ machine: { dirtyRecords }, changes }: CheckpointInProgress): boolean {
     const done = changes / (changes + dirtyRecords.untaken)

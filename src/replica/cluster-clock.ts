@@ -1,17 +1,16 @@
 /**
  * The cluster time, as this leader counts it: see P7 in docs/reference/guarantees.md. It continues from the
- * last time in the log, and advances only while the leader's event loop runs. A stall adds at most the
- * planned sleep plus one turn, so renewals that waited in the sockets are read before anything expires (fault
- * 39). The clock never runs faster than the monotonic clock, so a holder can compute its own deadline (P6).
+ * last time in the log. A stall of the process adds at most the planned sleep plus `TURN_MS_MAX`, so that
+ * sessions do not expire while their renewals wait in the sockets (fault 39). The clock never outruns the
+ * monotonic clock, so a holder can compute its own deadline (P6).
  */
 export class ClusterClock {
   #at: number
   #turnedAtMs: number
-  /** The planned time until the next turn. Only a stall makes it longer. */
+  /** The planned time until the next call of `turn`. */
   sleepMs: number
   /**
-   * The stalled time that the last turn did not count. The clock never catches up, because that would break
-   * P6.
+   * The stalled time that the last `turn` did not count. Catching up later would expire sessions early (P6).
    */
   skippedMs = 0
 
@@ -22,7 +21,7 @@ export class ClusterClock {
     this.sleepMs = sleepMs
   }
 
-  /** Advances the cluster time, and returns it in whole ms. Call this in every turn. */
+  /** Advances the cluster time, and returns it in whole ms. Call this whenever the leader wakes up. */
   turn(nowMs: number): number {
     const passedMs = nowMs - this.#turnedAtMs
     const countedMs = Math.min(passedMs, this.sleepMs + TURN_MS_MAX)
@@ -34,7 +33,7 @@ export class ClusterClock {
 }
 
 /**
- * A longer turn of the event loop counts as a stall. The value is well above a busy turn, and well below half
- * the shortest TTL.
+ * A longer turn of the event loop counts as a stall. The value is well above a busy turn, and half the
+ * shortest TTL.
  */
 export const TURN_MS_MAX = 50

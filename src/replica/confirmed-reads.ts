@@ -5,8 +5,8 @@ export type ReadCallback = (confirmed: boolean) => void
 
 /**
  * Tracks linearizable reads: first the leader confirms a read index, and then the state machine reaches it
- * (thesis §6.4). One event may complete thousands of reads, so a work queue spreads the callbacks over
- * several turns.
+ * (thesis §6.4). Thousands of reads may complete at once, so the callbacks are spread over turns of the event
+ * loop.
  */
 export class ConfirmedReads {
   readonly #workQueue: WorkQueue

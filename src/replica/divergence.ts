@@ -3,14 +3,14 @@ import { DataError } from '../platform/data-error.js'
 import type { DigestItem } from './ports/transport.js'
 
 /**
- * Digests are compared once per interval of cluster time. That time is in the log, so all nodes choose the
- * same entries.
+ * Digests are compared once per this interval of cluster time. Entries carry that time, so all nodes compare
+ * at the same entries.
  */
 const INTERVAL_MS = 1_000
 /** The number of digests kept for each node, which lets one node lag a minute behind another. */
 const DIGESTS_MAX = 64
 
-/** Describes a peer whose digest of the same log differs from this node's, and is not that of a majority. */
+/** Describes a peer whose digest differs from this node's, without a majority on the peer's side. */
 export interface Difference {
   readonly index: LogIndex
   readonly digest: number
@@ -40,7 +40,7 @@ export interface DivergenceParts {
   readonly self: NodeId
   readonly members: () => Configuration
   readonly send: (to: NodeId, item: DigestItem) => void
-  /** Called once for each differing peer, and again only after that peer has agreed in between. */
+  /** Called when a peer's digest begins to differ, but not again while it keeps differing. */
   readonly onDifference: (difference: Difference) => void
 }
 

@@ -5,7 +5,10 @@ import type { WrittenCheckpoint } from './checkpointer.js'
 import type { Difference } from './divergence.js'
 
 export interface ReplicaHandlers {
-  /** Called synchronously for each applied entry with a payload, in log order. */
+  /**
+   * Called synchronously for each applied entry, in log order, except for no-ops, changes of members and
+   * migrated entries.
+   */
   readonly onApplied: (applied: AppliedEntry) => void
   /** Called when `appliedIndex` has grown, after all other handlers for those entries or that snapshot. */
   readonly onProgress: () => void
@@ -21,8 +24,8 @@ export interface ReplicaHandlers {
   /** Called when a peer's digest differs from this node's, and no majority agrees with the peer. */
   readonly onDifference: (difference: Difference) => void
   /**
-   * Called when a command was ignored because its node may not propose it: only the leader may, or it is
-   * about another node.
+   * Called when a command was ignored, because it was reserved for the leader or concerned a node other than
+   * its proposer.
    */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
   /** Called after each step of Raft. The log up to `durable` is both committed and on this node's disk. */

@@ -3,7 +3,7 @@ import { isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
 /** The capacity of the inbox, which all nodes share fairly. */
 const INBOX_BYTES_MAX = 64 * 1024 * 1024
-/** No further batch is added to a write of this size. */
+/** No further batch is added to a log write that has reached this size. */
 const WRITE_BYTES = 512 * 1024
 /**
  * No further batch is added to an entry with this many commands, because applying it blocks the event loop
@@ -11,7 +11,7 @@ const WRITE_BYTES = 512 * 1024
  */
 const ENTRY_COMMANDS = 1_024
 /**
- * An entry has few batches, because even a batch of few commands can take 2 ms to apply if they have many
+ * The limit on batches in one entry. Even a batch of few commands can take 2 ms to apply if they have many
  * names.
  */
 const ENTRY_BATCHES = 4
@@ -24,8 +24,8 @@ const BATCH_OVERHEAD_BYTES = 64
 
 /**
  * Queues batches on the leader until its disk is free. Nodes take turns, so that a flood from one does not
- * delay the others. Batches that only a leader may propose go first, in an entry of their own, because they
- * may raise the feature level for decoding the next entry.
+ * delay the others. Leader-only batches go first, in an entry of their own, because they may raise the
+ * feature level, which changes how later commands are decoded.
  */
 export class Inbox {
   readonly #batches = new FairQueue<ProposalBatch>(INBOX_BYTES_MAX)

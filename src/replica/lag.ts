@@ -6,7 +6,7 @@ const TOLERANCE_MS = 5_000
 
 /**
  * Measures how far a node is behind its cluster. The node's own commit index cannot show that, because it
- * never exceeds the end of its log. Nor can a count of entries: a hundred may hold a gigabyte.
+ * never exceeds the end of its log. Lag is judged by time, because entries vary greatly in size.
  */
 export class Lag {
   readonly #clock: Clock
@@ -14,7 +14,7 @@ export class Lag {
   #committed: LogIndex = 0
   /** A commit index that the node has yet to reach, and when it learned of it. */
   #target = { index: 0, atMs: Number.NEGATIVE_INFINITY }
-  /** The node has applied everything that was committed at this time. */
+  /** The node has applied all entries that were committed before this time. */
   #currentAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock, appliedIndex: () => LogIndex) {

@@ -6,11 +6,11 @@ import type { FollowerProgress, LogIndex, LogStart, NodeId, RaftNode } from '../
  */
 const WINDOW_INTERVALS = 8
 /**
- * Limits both the log that is normally kept before a checkpoint and the growth until the next one is due.
- * `bytes` bounds the memory, and `entries` the time of a start.
+ * Limits the log that is normally kept before a checkpoint, and also its growth between checkpoints. `bytes`
+ * bounds the memory, and `entries` the startup time.
  */
 export const LOG_BUDGET = { bytes: 16 * 1024 * 1024, entries: 50_000 } as const
-/** At most this many intervals of log are kept, even if followers need more. */
+/** At most this many checkpoint intervals of log are kept, even if followers need more. */
 const WINDOW_INTERVALS_MAX = 64
 
 export interface LogWindowParts {
@@ -33,8 +33,8 @@ interface FollowerMatch {
 }
 
 /**
- * Decides how much of the log is kept before a checkpoint: a fixed window, plus what advancing followers
- * still need. With less, a follower on a slow link could need one snapshot after another.
+ * Decides how much of the log is kept before a checkpoint: a fixed window, plus what followers still need if
+ * they are making progress. With less, a follower on a slow link could need one snapshot after another.
  */
 export class LogWindow {
   readonly #parts: LogWindowParts

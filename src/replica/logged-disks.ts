@@ -9,11 +9,11 @@ interface Named {
 }
 
 /**
- * Knows which disk each node has registered in this node's log. Entries that are not applied, or not even
- * committed, count too, because peers connect before a restarted node has applied anything.
+ * Knows which disk each node has registered in this node's log. Unapplied and even uncommitted entries count,
+ * because peers connect before a restarted node has applied anything.
  *
- * When in doubt, a peer is refused: it then rejoins as a new member, and nothing is lost. Accepting a peer
- * with an emptied disk could lose the entries that it had acknowledged (fault 17).
+ * This errs towards refusing a peer, which then safely rejoins as a new member. Accepting a peer with an
+ * emptied disk could lose the entries that it had acknowledged (fault 17).
  */
 export class LoggedDisks {
   readonly #raft: Pick<RaftNode, 'view'>

@@ -1,8 +1,7 @@
 /**
  * Log entries that `lockkeeper migrate` has converted. A node cannot know which entries at the end of its log
  * are committed, so migration applies none of them. Each keeps its index and term, and its commands are
- * replaced by the records that they changed. Raft then commits or discards it like any other entry, and all
- * nodes reach the same state.
+ * replaced by the records that they changed. Raft then commits or discards it like any other entry.
  *
  *     payload = ["migrated", deflate of msgpack of [[key, record or null], …]]
  *
@@ -39,7 +38,10 @@ export function membersIn(payload: Uint8Array): readonly MemberAddresses[] {
 
 /** Applies migrated entries. Each call builds a new state machine, so pass all entries at once. */
 export class MigratedEntries {
-  /** The records deleted by all calls so far, since no checkpoint may have been written between the calls. */
+  /**
+   * The records deleted by all calls of `apply` so far. They accumulate, because the next checkpoint must
+   * delete them all.
+   */
   readonly #removed: Recorded[] = []
 
   /** Returns the state machine after these entries, with all its records marked for the next checkpoint. */

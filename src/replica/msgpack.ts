@@ -1,6 +1,6 @@
 /**
- * Encodes the fields of commands and records as msgpack. Every node must decode the same strings, but without
- * its optional native add-on, msgpackr drops a byte order mark (BOM, U+FEFF) from the start of a long string.
+ * Encodes the fields of commands and records as msgpack. Without its optional native add-on, msgpackr drops a
+ * byte order mark (BOM, U+FEFF) from the start of a long string, so nodes could decode different strings.
  * Such strings are therefore written as an extension type, with a leading space.
  */
 import { addExtension, Packr } from 'msgpackr/pack'
@@ -44,8 +44,8 @@ export function unpack(bytes: Uint8Array): unknown {
 }
 
 /**
- * Unpacks untrusted bytes, with the same result on every node. Returns an empty array unless `pack` could
- * have written them.
+ * Unpacks untrusted bytes, with the same result on every node. Returns an empty array for bytes that `pack`
+ * could not have written.
  */
 export function unpackFromPeer(bytes: Uint8Array): unknown[] {
   if (shapeProblem(bytes, BOM_TEXT_TYPE) !== undefined) return []
@@ -59,8 +59,8 @@ export function unpackFromPeer(bytes: Uint8Array): unknown[] {
 }
 
 /**
- * Replaces all strings with copies. The add-on returns short strings as slices of one string of up to 6 KB,
- * which a single stored name would keep in memory.
+ * Replaces all strings with copies. The native add-on of msgpackr returns short strings as slices of one
+ * string of up to 6 KB, which a single stored name would keep in memory.
  */
 function copyTexts(values: unknown[]): void {
   for (let k = 0; k < values.length; k++) {

@@ -35,7 +35,7 @@ const REGISTRATION_START = Buffer.from(
   encodeCommands([{ op: 'registerDisk', node: 1, disk: 1 }]).subarray(0, 3),
 )
 const NO_REGISTRATIONS: readonly RegisterDisk[] = []
-/** The result for a migrated entry, whose state changes and time are in records instead of batches. */
+/** What a migrated entry decodes to: it has records instead of batches. */
 const NO_BATCHES: Payload = { at: 0, batches: [] }
 
 export interface Payload {
@@ -128,8 +128,8 @@ function isKnown(tuple: readonly unknown[], level: number, sizes: typeof COMMAND
 }
 
 /**
- * Returns the placeholder for an unreadable command. A request keeps its identity, so that its refusal is
- * stored.
+ * Returns the placeholder for an unreadable command. A session's request keeps its slot and seq, so that its
+ * refusal is stored.
  */
 function unknown([number, session, key, slot, seq]: readonly unknown[]): Command {
   const isRequest = typeof number === 'number' && number >= REQUESTS_FROM
@@ -176,8 +176,8 @@ function mayCarry(batch: ProposalBatch, command: Command): boolean {
 }
 
 /**
- * Returns the disk registrations in a payload. This runs on every new entry, megabytes in one turn, so it
- * never decodes the commands of clients.
+ * Returns the disk registrations in a payload. It avoids decoding the commands of clients, because it may
+ * scan megabytes of new entries at once.
  */
 export function registrationsIn(payload: Uint8Array): readonly RegisterDisk[] {
   const { buffer, byteOffset, length } = payload

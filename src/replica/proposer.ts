@@ -13,9 +13,9 @@ export interface ProposerParts {
 }
 
 /**
- * The last time in the log may get this old, plus 1 % of the time until the next deadline. A new leader
- * continues from that time, and P7 then leaves 50 ms for a commit. The time limits of Redis and etcd writes
- * count from it too; the deadlines of the adapters' sessions keep it recent.
+ * The leader logs the cluster time at least this often, plus 1 % of the time until the next deadline. A new
+ * leader continues from the last logged time, so expiries can be this much later. P7 allows 250 ms, which
+ * leaves 50 ms for a commit.
  */
 const UNLOGGED_MS = 200
 /**
@@ -43,10 +43,7 @@ export class Proposer {
   readonly #parts: ProposerParts
   readonly #inbox = new Inbox()
   #clusterClock: ClusterClock | undefined
-  /**
-   * This cache is valid until an entry is applied or this node stops leading. A leader never installs a
-   * snapshot.
-   */
+  /** A cache that is valid until an entry is applied or this node stops leading. */
   #needs: MachineNeeds | undefined
   /** The batches of each entry that Raft has ignored, oldest first. */
   #ignored: (readonly ProposalBatch[])[] = []
@@ -74,8 +71,8 @@ export class Proposer {
   }
 
   /**
-   * Returns the entries to propose. Call this in every turn while this node serves as leader, even if nothing
-   * may be proposed, because it advances the cluster time.
+   * Returns the entries to propose. A serving leader must call this whenever it wakes up, because it advances
+   * the cluster time.
    *
    * While the state machine is behind, batches are still proposed, so that renewals are logged before their
    * deadlines. Empty entries are not, because the known deadlines may be outdated.
@@ -96,8 +93,8 @@ export class Proposer {
   }
 
   /**
-   * The number of ticks for which `next` need not be called, at least 1. The sleep ends well before the next
-   * deadline, because a stall adds the whole sleep to the cluster time while a renewal may wait in a socket.
+   * The number of ticks that the leader may sleep, at least 1. The sleep ends well before the next deadline,
+   * so that a stall cannot carry the cluster time past it while a renewal waits in a socket.
    */
   get quietTicks(): number {
     if (this.#clusterClock === undefined) return 1
@@ -138,8 +135,8 @@ export class Proposer {
 
   /**
    * True if an empty entry is needed: a deadline has passed, the last entry has left work undone, or the
-   * logged time is so old that a new leader would expire sessions too late (P7). None is needed if a proposed
-   * entry already reaches the deadline.
+   * logged time is so old that a new leader would expire sessions too late (P7). False if an entry stamped at
+   * or after the deadline is already proposed.
    */
   #timeDue(at: number, needs: MachineNeeds): boolean {
     // For leftover work, propose one entry at a time, each after the previous one has been applied.

@@ -18,9 +18,8 @@ export const HAS_CLIENTS_MS = 1_000
 type Append = Extract<Message, { kind: 'append_entries' }>
 
 /**
- * Sends Raft's messages, but delays a new commit index for followers without clients. Under load it travels
- * with a later append, which saves a third of the frames between nodes. Messages keep their order, and Raft
- * tolerates any delay.
+ * Sends Raft's messages, but delays a new commit index for followers without clients. Under load the index
+ * travels with a later append, which saves a third of the messages between nodes. Messages keep their order.
  */
 export class RaftSender {
   readonly #transport: Pick<Transport, 'send'>
@@ -32,8 +31,8 @@ export class RaftSender {
   /** The time by which the oldest held message must be sent. */
   #dueMs = 0
   /**
-   * The timer keeps running when an append replaces a held message, so that it need not be set for each
-   * commit.
+   * The timer for held messages. It keeps running when an append replaces one, so that it need not be set for
+   * each commit.
    */
   #timer: Timer | undefined
 

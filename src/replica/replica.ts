@@ -203,7 +203,7 @@ export class Replica {
    * Returns the current cluster time, from which a deadline may count. This node must be the serving leader.
    */
   freshClusterTime(): number {
-    // Schedule a turn, which recomputes from the new time how long this node may sleep.
+    // Wake the replica's loop, so that it recomputes its sleep from the new time.
     this.#turnSoon()
     return this.#proposer.turn()
   }
@@ -420,8 +420,8 @@ export class Replica {
   }
 
   /**
-   * Lets a restarted node count as current if the leader has committed nothing after its checkpoint. In an
-   * idle cluster, the node would otherwise wait in vain for an entry.
+   * Lets a restarted node set `hasAppliedTerm` from its checkpoint, if the leader has committed nothing
+   * since. In an idle cluster, the node would otherwise wait in vain for an entry.
    */
   #confirmCheckpoint(): void {
     if (this.appliedIndex === 0 || this.appliedIndex !== this.lag.committed) return
@@ -476,9 +476,8 @@ export class Replica {
   /**
    * Proposes the waiting batches once the disk is free, so the slower a write is, the larger the next entry.
    *
-   * If the disk counts as slow, batches are proposed at once. Each node then includes a request in its next
-   * write, so the request waits for at most two writes of the fastest majority. Held back, it could need a
-   * third.
+   * If the disk counts as slow, batches are proposed at once, so that followers can write them without
+   * waiting for this node's write to end.
    */
   #propose(): void {
     const mayPropose = (this.#disk.isSlow || !this.#disk.busy) && !this.#status.transferring

@@ -18,8 +18,8 @@ export interface SnapshotInstallerParts {
   /** Called when the snapshot is installed on disk, with the state machine built from it. */
   readonly onReplaced: (machine: Machine, start: LogStart) => void
   /**
-   * Called when an installation ends. It must step Raft at once, because Raft's log does not match the new
-   * state machine until then.
+   * Called when an installation ends. The callback must step Raft at once, because Raft's log does not match
+   * the new state machine until then.
    */
   readonly onEnded: () => void
 }
@@ -27,8 +27,8 @@ export interface SnapshotInstallerParts {
 /** Replaces this node's log, checkpoint and state machine with a peer's snapshot. */
 export class SnapshotInstaller {
   /**
-   * While this is true, Raft steps only to finish its writes, so that nothing of the old log overwrites the
-   * new one.
+   * While this is true, Raft is stepped only to finish its writes, so that no write of the old log lands in
+   * the new one.
    */
   isInstalling = false
   readonly #parts: SnapshotInstallerParts
@@ -37,7 +37,9 @@ export class SnapshotInstaller {
     this.#parts = parts
   }
 
-  /** Builds the new state machine first, while the node keeps running on the old one. */
+  /**
+   * Installs the snapshot. The new state machine is built first, while the node keeps running on the old one.
+   */
   async install(staging: Staging): Promise<void> {
     const { raft, disk, checkpoints, isStopped, finishWrites, onReplaced, onEnded } = this.#parts
     const machine = await this.#restore(staging)

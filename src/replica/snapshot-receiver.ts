@@ -4,8 +4,8 @@ import { DamagedSnapshotError, type Staging } from './ports/snapshot.js'
 import type { Transport } from './ports/transport.js'
 
 /**
- * A transfer restarts from the beginning after this many offers without progress. The earlier chunks may come
- * from another sender, which divided the checkpoint differently.
+ * A transfer restarts from the beginning after this many offers without progress. It may be stuck because its
+ * first chunks came from another sender, which divided the checkpoint differently.
  */
 const OFFERS_MAX = 10
 
@@ -64,7 +64,7 @@ export class SnapshotReceiver {
       } catch (error) {
         if (!(error instanceof DamagedSnapshotError)) throw error
       }
-      // Do not answer a duplicate or damaged chunk, which would multiply the duplicates. The sender's next
+      // Request nothing after a duplicate or damaged chunk, or duplicates would multiply. The sender's next
       // offer resumes the transfer.
       if (staging.next === expected || expected === undefined) return
       this.#offers = 0

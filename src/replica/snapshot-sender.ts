@@ -85,7 +85,7 @@ export class SnapshotSender {
 
   async #sendChunk(peer: NodeId, sending: Sending, sequence: number): Promise<void> {
     const { source } = sending
-    // Stop the timeout: the peer has responded, and the read may have to wait behind a backup.
+    // Stop the timeout: the peer has responded, and reading the chunk may be slow during a backup.
     sending.timer?.cancel()
     sending.isReading = true
     try {

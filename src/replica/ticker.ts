@@ -8,8 +8,8 @@ const NONE: readonly Input[] = []
  * Produces Raft's ticks without waking up for each. It sleeps until a tick that can have an effect, and
  * delivers the earlier ticks with the next input.
  *
- * Ticks follow absolute time, so that late timers on a busy host do not prolong elections. Ticks after the
- * planned end of a sleep are skipped: the process was stalled, and must first read its sockets.
+ * Ticks follow absolute time, so that late timers on a busy host do not prolong elections. Ticks missed
+ * during a stall are skipped, so that no timeout fires before the process has read its sockets.
  */
 export class Ticker {
   readonly #clock: Clock

@@ -15,11 +15,11 @@ import * as weights from './weights.js'
 export const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
-/** An access policy of short names takes up to this many times the memory of its JSON. */
+/** In memory, an access policy with short names takes up to this many times the size of its JSON. */
 const POLICY_FACTOR = 8
 /**
- * A claim that this node does not know yet is weighed as this many names. With the weight of the largest
- * claim, one cancel of a lost acquire would fill the send window.
+ * A command on a claim that this node has not applied yet is weighed as this many names. Assuming the largest
+ * claim would let one such command fill the send window.
  */
 const UNKNOWN_CLAIM_WORK = 16
 /**
@@ -36,7 +36,7 @@ interface CommandTraits<C> {
   /** Whether the command overtakes others. Renewals may, because no other request depends on their order. */
   readonly isUrgent: (command: C) => boolean
   /**
-   * Whether the unsent command may be dropped when its client has left. Commands that end or renew something
+   * Whether the command may be dropped unsent when its client has left. A release or a renewal, for example,
    * may not.
    */
   readonly isDroppable: (command: C) => boolean
@@ -49,24 +49,28 @@ interface CommandTraits<C> {
   /** Overrides the default size of the command's strings. */
   readonly bytes?: (command: C) => number
   /**
-   * The work for the claims that the command creates or ends. Do not call this while `isClaimUnknown` is
-   * true.
+   * The work, counted in names, for the claims that the command creates or ends. Do not call this while
+   * `isClaimUnknown` is true.
    */
   readonly work: InState<C, number>
   /**
    * Whether the command may refer to a claim that this node has not applied yet. Its cost is then unknown and
-   * may exceed that of a full batch, so it ends its batch.
+   * may be large, so no further command joins its batch.
    */
   readonly isClaimUnknown: InState<C, boolean>
-  /** Whether the command makes the state machine search through claims if its names are taken. */
+  /** Whether the command can make the state machine search through other claims, as for deadlocks. */
   readonly canSearch: (command: C) => boolean
   /**
-   * Whether an operator needs the command to relieve a full cluster. It is then accepted during any shortage.
+   * Whether an operator needs the command to free space. It is then accepted even when memory or disk space
+   * is low.
    */
   readonly relieves: InState<C, boolean>
-  /** Whether the command adds to a `LARGE_SESSION`. It is then refused when a shortage is near. */
+  /** Whether the command adds to a `LARGE_SESSION`. It is then refused even before memory runs low. */
   readonly growsLargeSession: InState<C, boolean>
-  /** Whether the command makes the replicated state larger. It is then refused during a shortage. */
+  /**
+   * Whether the command makes the replicated state larger. It is then refused when memory or disk space is
+   * low.
+   */
   readonly growsState: InState<C, boolean>
   /**
    * Whether the command takes a little memory without growing the state. It is then refused during a critical
@@ -98,7 +102,7 @@ const SMALL: CommandTraits<unknown> = {
 /** The nodes' own commands are rare, so they may overtake others. */
 const OF_NODE: CommandTraits<unknown> = { ...SMALL, isUrgent: always }
 const OF_LEADER: CommandTraits<unknown> = { ...OF_NODE, proposer: 'leader' }
-/** The traits of a request that stores nothing but its reply. */
+/** The traits of a session's request that stores only its reply. */
 const NUMBERED: CommandTraits<RequestId> = {
   ...SMALL,
   lane: laneOfSession,
@@ -221,7 +225,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     isDroppable: ({ steps }) => steps.some(createsKey),
     work: weights.workOfSwap,
     growsState: ({ steps }, machine) => steps.some((step) => growth.growsKey(step, machine)),
-    // A node reuses its slots for swaps, so it never has more of them than it has had concurrent calls.
+    // A node reuses its slots for swaps, so their stored replies do not accumulate.
     takesMemory: never,
   },
   grantLease: {
@@ -235,7 +239,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   },
 }
 
-/** The returned functions must be called only with this command. */
+/** Returns the traits of the command. Their functions must be called only with that command. */
 export function traitsOf({ op }: Command): CommandTraits<Command> {
   return TRAITS[op] as CommandTraits<Command>
 }
@@ -252,8 +256,8 @@ export function weightOf(command: Command, machine: ReadonlyMachine): number {
 }
 
 /**
- * True if the command must be weighed again when it is sent, because by then its claim may be known or its
- * names taken.
+ * True if the command must be weighed again when it is sent, because by then its claim may have been applied,
+ * or its names locked.
  */
 export function mayGainWeight(command: Command, machine: ReadonlyMachine): boolean {
   const traits = traitsOf(command)

@@ -13,10 +13,13 @@ import { isPlainRelease } from '../../machine/requests.js'
  * does not stop others.
  */
 export const LARGE_SESSION = { claims: 100, slots: 1_024 } as const
-/** During a shortage, a session may use two slots for each of its claims, plus this many. */
+/** When memory or disk space is low, a session may use two slots for each of its claims, plus this many. */
 const SPARE_SLOTS = 64
 
-/** Operators can be exempt from shortages, because they have few sessions, each with one slot. */
+/**
+ * True for a request of an operator's session. Such sessions are few and have one slot each, so they can be
+ * admitted during a shortage.
+ */
 export function isOfOperator({ session }: RequestId, { sessions }: ReadonlyMachine): boolean {
   return sessions.get(session)?.use === 'operator'
 }
@@ -39,8 +42,8 @@ export function isOfLargeSession(request: RequestId, { sessions }: ReadonlyMachi
 }
 
 /**
- * False for a copy of a request that is already applied. A copy adds nothing, and must be admitted so that a
- * waiting client that moves to this node learns of its grant.
+ * False for a retry of a request that is already applied. A retry adds nothing, and must be admitted so that
+ * a waiting client that moves to this node learns of its grant.
  */
 export function isNew({ session, slot, seq }: RequestId, { sessions }: ReadonlyMachine): boolean {
   return seq > (sessions.get(session)?.slots.get(slot)?.seq ?? 0)
@@ -59,15 +62,15 @@ export function takesNeedlessSlot(request: RequestId, machine: ReadonlyMachine):
 }
 
 /**
- * True if the request stores a reply. Even in a used slot that may take memory, because a refusal can be
- * longer than the old reply.
+ * True if the request stores a reply. That may take memory even in a used slot, because the new reply can be
+ * longer than the old.
  */
 export function storesReply(request: RequestId, machine: ReadonlyMachine): boolean {
   if (machine.sessions.get(request.session) === undefined) return false
   return takesSlot(request, machine) || isNew(request, machine)
 }
 
-/** A copy of a waiting acquire takes memory too, because the node keeps a pending request for each copy. */
+/** A retry of a waiting acquire takes memory too, because the node keeps a pending request for each retry. */
 export function acquireTakesMemory(request: Acquire, machine: ReadonlyMachine): boolean {
   const slot = machine.sessions.get(request.session)?.slots.get(request.slot)
   return slot?.reply.kind === 'queued' || storesReply(request, machine)
@@ -83,8 +86,8 @@ export function releaseGrows(request: Release, machine: ReadonlyMachine): boolea
 }
 
 /**
- * A release that is certain to succeed is always admitted, or its client would retry it in the same slot
- * forever.
+ * Like `takesNeedlessSlot`, but false for a release that is certain to succeed. If refused, its client would
+ * retry it in the same slot forever.
  */
 export function releaseTakesNeedlessSlot(request: Release, machine: ReadonlyMachine): boolean {
   const isSure =
@@ -95,8 +98,8 @@ export function releaseTakesNeedlessSlot(request: Release, machine: ReadonlyMach
 export function releaseTakesMemory(request: Release, machine: ReadonlyMachine): boolean {
   if (!storesReply(request, machine)) return false
   if (takesSlot(request, machine) || !isPlainRelease(request)) return true
-  // A plain release needs memory only if its claim was lost, because that refusal repeats the note of a
-  // force-release.
+  // A plain release needs memory only if its claim was lost: the stored refusal may then include the note of
+  // a force-release.
   return machine.sessions.get(request.session)!.losses.some(({ token }) => token === request.token)
 }
 

@@ -1,11 +1,11 @@
-/** Assigns commands to lanes, which take turns in the queues of `Proposals`. */
+/** Assigns commands to lanes: the sub-queues that `Proposals` serves in round-robin order. */
 import type { KeepAliveSessions, KeyStep, SessionAndKey, Swap } from '../../machine/commands/command.js'
 import { SEEN } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /**
  * The lanes of commands without a valid session. Requests with a wrong key or session id share one lane, so
- * that made-up ids take no turns from real sessions. That lane can be slow, so opening a session uses
+ * that made-up ids cannot crowd out real sessions. That lane can be flooded, so opening a session uses
  * another.
  */
 export const SHARED_LANE = { unknownSession: 0, administrative: -1, opening: -2 } as const

@@ -8,8 +8,8 @@ import { createsKey } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /**
- * The work of the shortest searches for a deadlock and for a reentrant claim, which run even when the entry's
- * budget is spent.
+ * The minimum work of the searches for a deadlock and for a reentrant claim. That much runs even when the
+ * entry's budget is spent.
  */
 const SEARCH_WORK = 3
 
@@ -53,8 +53,8 @@ export function workOfCancel({ session, slot }: Cancel, machine: ReadonlyMachine
 }
 
 /**
- * Unless it is reentrant, a claim on free names causes no search. If the names are taken before it is
- * applied, the `SendWindow` adapts to the extra time.
+ * True if the acquire is likely to cause a search: it is reentrant, or one of its names is in use. If this
+ * guess is wrong, the `SendWindow` adapts to the extra time.
  */
 function maySearch(command: Acquire, { queues }: ReadonlyMachine['claims']): boolean {
   if (!canSearch(command)) return false

@@ -12,7 +12,10 @@ export interface IdentityStore {
 export interface IdentityFacts {
   /** The disk that `fenceReports` and `wasMember` are about. */
   readonly disk: number
-  /** The node is fenced off while this list is not empty. It has at most one report from each peer. */
+  /**
+   * The peers' reports that this node has lost data, at most one from each. While there is any, the node
+   * takes no part in Raft.
+   */
   readonly fenceReports: readonly FenceReport[]
   /** True if this node has been a member of a committed configuration. */
   readonly wasMember: boolean
@@ -20,11 +23,14 @@ export interface IdentityFacts {
   readonly peerDisks: readonly { readonly member: NodeId; readonly disk: number }[]
   /** The founding id of the cluster; 0 if it is not known. */
   readonly foundingId: number
-  /** The other nodes that this node knows. It rejoins through them, whatever its configuration file lists. */
+  /**
+   * The other nodes that this node knows. It can rejoin through them even if its configuration file omits
+   * them.
+   */
   readonly contacts?: readonly Contact[]
   /**
    * The ids with which the node last started on an empty log. `lockkeeper restore` reads them here, because
-   * the running node has the log open.
+   * it cannot open the log of a running node.
    */
   readonly waitedAs?: { readonly clusterId: string; readonly nodeId: number }
 }

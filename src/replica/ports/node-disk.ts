@@ -35,8 +35,8 @@ export interface RecoveredDisk extends RecoveredLog {
  */
 export interface IntactParts {
   /**
-   * Resolves with the entries from `last` backwards, each with its stored checksum, up to the first missing
-   * entry or about 256 KiB. The list is empty if `last` is missing. Rejects if the disk cannot be read.
+   * Resolves with the entries from `last` backwards, each with its stored checksum. It stops at the first
+   * missing entry, or after about 256 KiB. Rejects if the disk cannot be read.
    */
   logUpTo(last: LogPosition): Promise<readonly Uint8Array[]>
   /**

@@ -8,8 +8,8 @@ export interface ProposalBatch {
   /** The node that received the requests. */
   readonly origin: NodeId
   /**
-   * The number of the first command, negative in a leader-only batch, which is never forwarded. A restarted
-   * node does not reuse numbers.
+   * The number of the first command. It is negative in a leader-only batch, which is never forwarded. Each
+   * process numbers its commands from a random start.
    */
   readonly first: number
   readonly count: number

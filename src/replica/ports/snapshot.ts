@@ -8,9 +8,9 @@ import type { StateRecord } from './state-record.js'
 export interface SnapshotSource {
   readonly start: LogStart
   /**
-   * Reads a chunk. Chunks are numbered from 0 and can be read repeatedly, in any order, but skipping them is
-   * as slow as reading them. Rejects with a `NoSuchChunkError` or a `DamagedRecordsError`. Calls must not
-   * overlap.
+   * Reads a chunk. Chunks are numbered from 0 and can be read repeatedly, in any order, but skipping ahead is
+   * as slow as reading the chunks in between. Rejects with a `NoSuchChunkError` or a `DamagedRecordsError`.
+   * Calls must not overlap.
    */
   chunk(sequence: number): Promise<SnapshotChunk>
   close(): Promise<void>
@@ -55,8 +55,8 @@ export interface Staging {
   /** The number of the next chunk that is needed; undefined once all have been received. */
   readonly next: number | undefined
   /**
-   * Stages a chunk, or ignores it unless it is the `next` one. Rejects with a `DamagedSnapshotError` if the
-   * chunk is altered or belongs to another snapshot; it can then be requested again. Calls must not overlap.
+   * Stages the `next` chunk, and ignores any other. Rejects with a `DamagedSnapshotError` if the chunk is
+   * altered or belongs to another snapshot; it can then be requested again. Calls must not overlap.
    */
   put(data: Uint8Array): Promise<void>
   /**

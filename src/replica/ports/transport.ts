@@ -70,8 +70,8 @@ export interface RenewedItem {
 export type Resource = 'disk' | 'memory'
 
 /**
- * Reports that the sender is low on a resource. It is repeated while that lasts, and sent once more when
- * there is room again.
+ * Reports that the sender is low on a resource. The report is repeated during the shortage, and sent once
+ * more when it ends.
  */
 export interface LowItem {
   readonly kind: 'low'
@@ -95,7 +95,7 @@ export interface FitnessItem {
   readonly writeMs: number | undefined
 }
 
-/** The messages of a snapshot transfer. Any of them may be lost, because the sender repeats its offer. */
+/** The messages of a snapshot transfer. Losing one is harmless, because the sender repeats its offer. */
 export type SnapshotItem =
   | { readonly kind: 'snapshot_offer'; readonly start: LogStart }
   /** Requests a chunk of the snapshot at `index`. An undefined `sequence` ends the transfer. */

@@ -2,8 +2,9 @@ import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /**
- * How long a command for which `queuesAfterHandover` is true waits for another command to share its batch.
- * Node.js rounds this up to 1 ms. A longer wait would not elapse by itself in the test kit.
+ * How long an acquire waits for another command to share its batch, if `queuesAfterHandover` is true. Node.js
+ * rounds this up to 1 ms. The value is tiny so that the test kit's virtual clock passes it without
+ * `advance()`.
  */
 export const SHARE_BATCH_MS = 0.1
 

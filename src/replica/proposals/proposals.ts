@@ -49,15 +49,14 @@ export interface ProposalLimits {
    */
   readonly windowBytes: number
   /**
-   * How long a renewal may wait to be batched with others: see `UnloggedRenewals`. It is 0 where the clock is
-   * manual.
+   * How long a renewal may wait to be batched with others: see `UnloggedRenewals`. The test kit sets it to 0.
    */
   readonly renewalWaitMsMax: number
 }
 
 /**
- * This is room for 65,536 small commands, which take a few seconds to commit. Counting garbage, the process
- * grows by up to three times as much.
+ * This is room for 65,536 small commands, which take a few seconds to commit. With garbage, they can take
+ * three times this much memory.
  */
 const HELD_BYTES_MAX = 32 * 1024 * 1024
 /**
@@ -73,7 +72,7 @@ export const PROPOSAL_LIMITS: ProposalLimits = {
    * slower commands.
    */
   windowBytes: 512 * 1024,
-  /** The wait must stay well below the 500 ms after which a client tries another node. */
+  /** The wait must stay well below a client's timeout for a renewal, which is at most 500 ms. */
   renewalWaitMsMax: 200,
 }
 
@@ -88,8 +87,8 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
  */
 const BATCH_WEIGHT = 64 * 1024
 /**
- * Limits each queue's batches in flight while the state machine has leftover work. Every entry then does some
- * of that work, so a window full of tiny batches would take seconds to apply.
+ * Limits each queue's batches in flight while the state machine has work left over from earlier entries.
+ * Every entry then does some of that work, so many tiny batches would take seconds to apply.
  */
 export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT
 /** The batch size and the rate of encoded bytes while a checkpoint is overdue. Renewals are exempt. */
@@ -127,9 +126,9 @@ interface PendingBatch {
 
 /**
  * Sends the commands of this node's clients to the leader, which may be this node, and matches the replies to
- * their requests. Sessions take turns, so a busy one does not delay the others. Each queue has at most
- * `windowBytes` in flight. A batch is resent, even to a new leader, until this node has applied it. That is
- * safe because the state machine performs each request once (P5).
+ * their requests. Sessions take turns, so a busy one does not delay the others. A batch is resent, even to a
+ * new leader, until this node has applied it or all its clients have left. That is safe because the state
+ * machine performs each request once (P5).
  */
 export class Proposals {
   readonly #parts: ProposalsParts
@@ -223,8 +222,8 @@ export class Proposals {
   }
 
   /**
-   * Resends all pending batches, oldest first, because there may be a new leader. If that leader is this
-   * node, they are proposed only once per term.
+   * Resends the pending batches, oldest first, because there may be a new leader. If this node is the leader,
+   * it does so only once per term.
    */
   onStatus(status: Status): void {
     if (status.leader !== this.#parts.self) this.#dropLeaderBatches()
@@ -298,8 +297,8 @@ export class Proposals {
   }
 
   /**
-   * Sends the next commands as a batch, and returns its encoded length. Dropped commands of departed clients
-   * count towards the limit, so that each call stays short.
+   * Sends the next commands as a batch, and returns its encoded length. Commands that are dropped because
+   * their client has left count towards `BATCH_COMMANDS_MAX`, so that each call stays short.
    */
   #sendBatch(queue: SendQueue, roomBytes: number): number {
     const commands: Command[] = []

@@ -4,8 +4,8 @@ import { Fifo } from '../../collections/fifo.js'
 import { COMMAND_BYTES } from '../command-traits/command-traits.js'
 
 /**
- * Lanes that still have items after their turn share this one user of the scheduler. A well-behaved session
- * has only one renewal at a time.
+ * Lanes with more than one queued item are rescheduled under this shared user name, so that they do not delay
+ * their group. A well-behaved session has one renewal at a time.
  */
 const REPEATING = 'repeating'
 
@@ -50,8 +50,8 @@ export class RenewalQueue<T> {
   }
 
   /**
-   * Returns false, and does not add the item, if its lane or its group already has its share. A lane keeps
-   * its group while it has items.
+   * Returns false, and does not add the item, if its lane or its group is full. A lane keeps its group while
+   * it has items.
    */
   push(groupName: string, id: number, item: T, bytes: number): boolean {
     const lane = this.#lanes.get(id) ?? this.#newLane(groupName, id)

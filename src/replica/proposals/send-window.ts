@@ -1,8 +1,8 @@
 import { APPLY_BUDGET } from '../applier.js'
 
 /**
- * The window never shrinks below this share of its maximum, because entries also do work that their commands
- * have not caused.
+ * The window never shrinks below this share of its maximum, because an entry can also be slow for reasons
+ * other than its commands.
  */
 const PART_MIN = 1 / 16
 /**
@@ -12,9 +12,9 @@ const PART_MIN = 1 / 16
 const HARMLESS_MS = APPLY_BUDGET.ms / 2
 
 /**
- * Limits the weight that a node has in flight to about what it can apply in one turn of the event loop,
- * because a renewal waits behind the windows of all nodes. The time is measured, since it depends on the
- * state and on the host's load.
+ * Limits the weight of a node's commands in flight to about what it can apply in one turn of the event loop.
+ * A larger window would delay renewals, which queue behind the commands in flight from all nodes. The size
+ * adapts to the measured time of applying them.
  */
 export class SendWindow {
   readonly #bytesMax: number

@@ -18,7 +18,9 @@ export interface SteadySessionsParts {
 /** `index` is the read index, or 0 if nothing was renewed. */
 export type RenewalAnswer = (index: LogIndex, refused: readonly SessionId[]) => void
 
-/** A session is overdue after this share of its TTL without a renewal. Clients renew after a third. */
+/**
+ * A session is overdue after this share of its TTL without a renewal. Clients renew after at most a third.
+ */
 const OVERDUE_SHARE = 1 / 2
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -27,7 +29,10 @@ interface HeardSession extends Deadline {
   heardAt: number
 }
 
-/** The leader's record of when each steady session was last renewed. All times are cluster times. */
+/**
+ * The leader's record of when each steady session (one whose renewals bypass the log) was last renewed. All
+ * times are cluster times.
+ */
 class HeardSessions {
   /** Where the scan for steady sessions of earlier terms continues; undefined once it is complete. */
   inheritedFrom: SessionId | undefined = 0
@@ -131,8 +136,8 @@ export class SteadySessions {
   }
 
   /**
-   * Records a renewal, or returns false if it must use the log. That includes a session whose deadline is
-   * already proposed, because that deadline would ignore this renewal.
+   * Records a renewal, or returns false if the renewal must go through the log. It must if a deadline is
+   * already proposed for the session, because that deadline would ignore the renewal.
    */
   #note(heard: HeardSessions, id: SessionId, at: number): boolean {
     const session = this.#parts.replica.machine.sessions.get(id)
@@ -178,7 +183,7 @@ export class SteadySessions {
 
   /**
    * Returns the steady sessions of earlier terms, which count as renewed when this leader began. They get
-   * deadlines at once, or frequent changes of leader would keep dead sessions open.
+   * logged deadlines at once; otherwise each change of leader would extend dead sessions again.
    */
   #takeInherited(heard: HeardSessions, room: number): OverdueSession[] {
     const inherited: OverdueSession[] = []
@@ -193,7 +198,7 @@ export class SteadySessions {
     return inherited
   }
 
-  /** Only moves the timer to an earlier time. A timer that finds nothing overdue sets itself again. */
+  /** Sets the timer for the next overdue session, unless it is already set to fire earlier. */
   #wakeWhenOverdue(heard: HeardSessions, at: number): void {
     const { nextOverdueAt } = heard
     if (nextOverdueAt >= this.#wakeAt) return

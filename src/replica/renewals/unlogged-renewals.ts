@@ -27,8 +27,8 @@ export interface UnloggedRenewalsParts {
 
 const WAIT_SHARE_OF_TTL = 1 / 50
 /**
- * Renewals are sent at once when this many sessions wait. One etcd stream may have more in progress, so
- * waiting never limits its rate.
+ * Renewals are sent at once when this many sessions wait. This is below the concurrent renewals of one etcd
+ * stream, so batching does not throttle such a stream.
  */
 const WAITING_MAX = 100
 /**
@@ -59,8 +59,8 @@ interface RenewalRequest {
 }
 
 /**
- * Renews steady sessions without a log entry. The client's node has the leader confirm the renewals, as it
- * would a read, and replies from its own state. If that fails, the renewal goes through the log.
+ * Renews steady sessions (see `SteadySessions`) without a log entry. This node asks the leader to confirm the
+ * renewals, like a read, and replies from its own state. If that fails, the renewal goes through the log.
  */
 export class UnloggedRenewals {
   readonly #parts: UnloggedRenewalsParts
@@ -83,7 +83,7 @@ export class UnloggedRenewals {
 
   /**
    * Queues a renewal, which waits up to `waitMsMax` to share a request with others. Returns false, and does
-   * nothing, unless the command renews only steady sessions.
+   * nothing, if the command must go through the log.
    */
   submit(command: Command, listener: ReplyListener, waitMsMax: number): boolean {
     const sessions = traitsOf(command).renewedSessions(command)

@@ -13,9 +13,9 @@ const SEED = getRandomValues(new Int32Array(2))
  * The checksum of every record on disk, by key.
  *
  * LevelDB may lose a record, keep a deleted one, or return an outdated value. Each record then still has a
- * valid checksum, so only the totals over all records reveal the damage. Updating the totals requires the
- * checksum that a change replaces. This table keeps it outside the heap, in 16 to 32 bytes per record, and
- * grows one shard at a time to keep pauses short.
+ * valid checksum, so only the count and the sum of all checksums reveal the damage. To update that sum, this
+ * table remembers each record's old checksum. It takes 16 to 32 bytes per record outside the heap, and grows
+ * one shard at a time to keep pauses short.
  *
  * Keys are identified by a 64-bit hash. With ten million keys, one process in 400,000 has a collision, which
  * is reported as damage when the checkpoint is loaded.

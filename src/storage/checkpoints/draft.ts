@@ -9,11 +9,10 @@ import { CHECKPOINT_KEY, encodeCheckpoint, encodeRecord, rowKey } from './format
 import { BATCH_BYTES_MAX, PendingChanges, settlePending } from './pending.js'
 
 /**
- * A checkpoint that is being prepared. Its changes wait in a LevelDB batch, outside the heap, where they
- * don't burden the garbage collector.
+ * A checkpoint that is being prepared. Its changes wait in a LevelDB batch, outside the heap.
  *
  * A typical checkpoint is one batch. Changes that don't fit are written beforehand as pending changes. These
- * form a redo log: they take effect with the checkpoint, and are then applied to the records.
+ * form a redo log, which is applied to the records once the checkpoint is committed.
  */
 export class LevelDraft implements CheckpointDraft {
   readonly start: LogStart
@@ -53,8 +52,8 @@ export class LevelDraft implements CheckpointDraft {
   }
 
   /**
-   * No record changes until `unread` resolves. Pending changes may be written earlier, because readers of
-   * records do not see them.
+   * Commits the checkpoint. It first waits for `unread`, which resolves when nobody reads the old records.
+   * Pending changes are written earlier, because readers do not see them.
    */
   async write(unread?: Promise<void>): Promise<void> {
     assert(this.#isOpen, 'a draft is written once')

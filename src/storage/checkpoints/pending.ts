@@ -14,8 +14,8 @@ import {
 } from './format.js'
 
 /**
- * Batches are kept small, because LevelDB copies a batch whenever it doubles. At 64 MiB, that blocks the
- * event loop for 70 ms.
+ * Batches are kept small, because LevelDB copies a growing batch whenever its size doubles. At 64 MiB, that
+ * blocks the event loop for 70 ms.
  */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024
 /** Marks a pending deletion. A record is never empty, because it has a checksum. */

@@ -5,7 +5,7 @@ import { type CopyMemory, SnapshotCopy } from './snapshot-copy.js'
 
 /**
  * One checkpoint, shared by all backups and peers that read it. They read from the database until the next
- * checkpoint is due, and from a copy after that. So writing a checkpoint never waits for a reader.
+ * checkpoint is due, and from a copy after that. So a slow reader never holds up a checkpoint.
  */
 export class SharedSnapshot {
   readonly #database: Database

@@ -4,16 +4,13 @@ import { ClosedSnapshotError, type SnapshotChunk } from '../../replica/ports/sna
 import { isDiskError } from '../files/errors.js'
 import { chunkFault, type SnapshotId } from './chunks.js'
 
-/**
- * A copy leaves this much disk space free. This exceeds the reserve below which a leader hands over, whatever
- * `checkpointMiB` is.
- */
+/** A copy leaves this much disk space free, so that it never makes a leader hand over for lack of space. */
 const FREE_BYTES_MIN = 512 * 1024 * 1024
 const FILE_NAME = 'snapshot-copy'
 
 /**
- * The memory limit for all copies of one node together. A copy that is alone in memory may exceed it, so that
- * some reader always finishes.
+ * The memory limit for all snapshot copies of one node together. A sole copy may exceed it, so that at least
+ * one reader can finish.
  */
 export const COPIES_IN_MEMORY_BYTES_MAX = 64 * 1024 * 1024
 

@@ -3,7 +3,7 @@ import { laterFormat } from '../../platform/other-format-error.js'
 import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 
 /**
- * Every value on disk begins with a format byte and a CRC-32. The checksum also covers the key and the format
+ * A stored value begins with a format byte and a CRC-32. The checksum also covers the key and the format
  * byte, so a value is valid only under its own key. A later format must not use the byte 2 (taken by format
  * 0) or 3 (taken by the write counter).
  */

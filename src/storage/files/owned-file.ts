@@ -10,8 +10,8 @@ interface FileState {
 }
 
 /**
- * Detects foreign changes to a file or directory that only this process may replace or remove. The file must
- * never shrink in place.
+ * Detects when another process removes, replaces or overwrites a file or directory. This process must never
+ * shrink the file in place.
  */
 export class OwnedFile {
   /** The expected state; undefined while the file does not exist, or while this process is replacing it. */
@@ -26,8 +26,8 @@ export class OwnedFile {
   }
 
   /**
-   * Records the bytes that were written last, to detect an older copy of the same size being written over the
-   * file.
+   * Records the bytes that were written last, so that `foreignChange` notices if an older copy of the same
+   * size overwrites the file.
    */
   expect(content: Buffer, at: number): void {
     if (this.#known !== undefined) this.#known.expected = { content, at }

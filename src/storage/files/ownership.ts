@@ -17,8 +17,8 @@ export async function closeToOthers(directory: string): Promise<void> {
 }
 
 /**
- * If this process runs as root, gives `path` and its contents to the owner of `model`, which is the user that
- * runs the node.
+ * If this process runs as root, gives `path` and its contents to the owner of `model`, so that the node's
+ * user can open them.
  */
 export async function ownLike(model: string, path: string): Promise<void> {
   if (process.getuid?.() !== 0) return
@@ -28,7 +28,7 @@ export async function ownLike(model: string, path: string): Promise<void> {
   for (const name of [...below, '']) await lchown(join(path, name), uid, gid)
 }
 
-/** Like `makeDirectory`, but root gives the new directories to the owner of their parent. */
+/** Like `makeDirectory`, but when run as root, gives the new directories to the owner of their parent. */
 export async function makeOwnedDirectory(directory: string): Promise<void> {
   let highestNew: string | undefined
   for (let path = directory; !(await exists(path)); path = dirname(path)) highestNew = path

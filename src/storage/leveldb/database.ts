@@ -30,8 +30,8 @@ export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
     if (!(await exists(location))) await create(spec)
     const fault = (await faultInTables(location)) ?? (await faultInLogs(location))
     if (fault !== undefined) throw damaged('files', fault)
-    // With `createIfMissing`, a database that has lost its CURRENT file would open as empty, and the node
-    // would seem new.
+    // Do not set `createIfMissing`: a database that has lost its CURRENT file would open as empty, and the
+    // node would seem new.
     return await openLevel(location, { createIfMissing: false })
   } catch (error) {
     if (error instanceof UnreadableFileError) throw damaged('files', error.found, { cause: error })

@@ -1,7 +1,7 @@
 /**
- * No row may be written while a LevelDB snapshot is open, and every iterator and `get` takes a snapshot. A
- * compaction would then keep two versions of a key, and LevelDB 1.20 can later move the newer version below
- * the older one. That brings a deleted row back (google/leveldb#320).
+ * The last queued operation of each database. Operations are serialized, because every iterator and `get`
+ * takes a LevelDB snapshot, and a write during a snapshot can bring a deleted row back in LevelDB 1.20
+ * (google/leveldb#320).
  */
 
 import type { Database } from './database.js'
@@ -12,8 +12,8 @@ const newest = new WeakMap<Database, Promise<unknown>>()
  * Runs the reads and writes of a database one at a time, in the order of the calls. A read must close its
  * iterator before it ends, and must never wait for a client or a peer.
  *
- * This also leaves threads for the Raft log. One read can take seconds to skip deleted rows. Four such reads
- * would occupy the whole thread pool, and the leader would step down because its log is not written.
+ * This also leaves threads for the Raft log: a read can take seconds to skip deleted rows, and four at once
+ * would occupy the whole thread pool.
  */
 export function exclusively<T>(database: Database, work: () => Promise<T>): Promise<T> {
   const result = newest.get(database)?.then(work) ?? work()

@@ -16,8 +16,8 @@ const BATCH_HEADER_BYTES = 12
  * bypasses LevelDB, which would drop whatever follows a damaged byte and rewrite the rest.
  *
  * Older values come first: the tables from the highest level down, then the logs. `GAP` marks unreadable
- * data, but within a table only at its beginning. If a table has a gap and the order of the tables is
- * unknown, another `GAP` follows them all.
+ * data, except for blocks after the first of a table. If a table has a gap and the order of the tables is
+ * unknown, another `GAP` follows the last table.
  */
 export async function* recoverableRows(location: string): AsyncGenerator<RecoverableRow | typeof GAP> {
   const names = (await readdir(location)).sort((a, b) => numberOf(a) - numberOf(b))

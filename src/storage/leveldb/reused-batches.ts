@@ -1,6 +1,6 @@
 /**
- * Reuses batches after they are written. `level` frees a batch's memory only when V8 collects it, and V8 does
- * not know its size, so hundreds of MiB could wait for a full collection.
+ * Reuses batches after they are written. The `level` package frees a batch's native memory only when V8
+ * collects the batch, so hundreds of MiB could wait for a full garbage collection.
  */
 
 import { assert } from '../../../raft/index.js'
@@ -30,7 +30,7 @@ async function write(batch: DatabaseBatch): Promise<void> {
   const database = batch.db
   // On a closed database, `write` rejects, but `_write` would crash the process.
   if (database.status !== 'open') return await batch.write()
-  // If the batch only inherited `_write`, the call would do nothing and the data would be lost.
+  // The `_write` of the base class does nothing, so calling it would silently lose the data.
   assert(Object.hasOwn(Object.getPrototypeOf(batch), '_write'), 'the batches of level implement _write')
   // The native part of `level` does not close the database until this write is done.
   await (batch as unknown as BatchImplementation)._write({ sync: true })

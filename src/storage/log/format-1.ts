@@ -62,8 +62,7 @@ export async function convertLog(
   }
   const { log } = await replaySegments(location, marker)
   assert(log.entries.length === old.entries.length, 'a converted log has all entries')
-  // This rewrites the counter in the new format. Release 0.2.0 reads the counter first, so from here on it
-  // refuses the directory.
+  // Rewrite the counter in the new format, which makes release 0.2.0 refuse the directory from here on.
   await writeCounter.store(writeCounter.acknowledged)
   await database
     .batch()
@@ -105,9 +104,9 @@ export async function removeOldLog(database: Database): Promise<void> {
 }
 
 /**
- * Each entry gets its own record, so that a damaged byte costs only one entry. The base comes last, so that
- * an incomplete set of records is never taken for a log. The write numbers continue from the old log, so that
- * the write counter detects a restored copy of it.
+ * Writes the old log as segments. Each entry gets its own record, so that a damaged byte costs only one
+ * entry. The base (the start of the log) comes last, so that an incomplete conversion is never taken for a
+ * log. Write numbers continue from the old log, so that the write counter detects a rollback to that log.
  */
 async function writeSegments(first: Segment, old: LoadedLog): Promise<void> {
   const { hardState, generation, start } = old

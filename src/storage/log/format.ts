@@ -63,8 +63,8 @@ export interface LogBase {
 export const FIRST_BASE: LogBase = { generation: 1, start: undefined }
 
 /**
- * An entry with the term of its predecessor. By log matching (§3.5), that term identifies all earlier
- * entries, so a truncation that the disk has lost is detected.
+ * An entry with the term of its predecessor. That term reveals a truncation that the disk has lost, because
+ * the entry then follows the wrong predecessor (log matching, §3.5).
  */
 export interface LoggedEntry {
   readonly entry: Entry
@@ -127,8 +127,8 @@ export function decodeIdentity(value: Buffer): DiskIdentity {
 }
 
 /**
- * Alters the cluster id, so that release 0.1.0 leaves the directory alone as another cluster's. It would
- * otherwise take the unknown format for damage, and repair it.
+ * Alters the cluster id, so that release 0.1.0 takes the directory for another cluster's and leaves it alone.
+ * That release would otherwise take the unknown format for damage, and repair it.
  */
 export function encodeConvertedIdentity(identity: DiskIdentity): Buffer {
   return encodeIdentity({ ...identity, clusterId: identity.clusterId + CONVERTED })

@@ -38,7 +38,7 @@ export interface LogRecord {
 export interface SegmentContent {
   /** The intact records, in the order of the file. */
   readonly records: readonly LogRecord[]
-  /** The highest write number in the file, including records of which only the head is intact. */
+  /** The highest write number in the file, counting damaged records whose head is intact. */
   readonly newestWrite: number
   /**
    * What follows the last intact record: only zeros, the remains of an interrupted write, or anything else.
@@ -128,8 +128,8 @@ function hasHead(marker: Buffer, record: Buffer): boolean {
 }
 
 /**
- * Follows the length fields of the values until the bytes end or an entry's length is zero, which no valid
- * entry has.
+ * Returns where the record's values end according to their length fields. It stops at the end of the bytes,
+ * or at an entry of length zero.
  */
 function endOfValues(record: Buffer): number {
   let end = VALUES_AT
@@ -139,8 +139,8 @@ function endOfValues(record: Buffer): number {
 }
 
 /**
- * True if the values show that the record's length field is wrong. An altered length would make a complete
- * record, followed by zeros, look torn.
+ * True if the values show that the record's length field is wrong. Without this check, a complete record with
+ * an altered length could pass for torn.
  */
 function contradictsLength(written: Buffer, length: number): boolean {
   const end = endOfValues(written)
@@ -151,7 +151,10 @@ function contradictsLength(written: Buffer, length: number): boolean {
   return crc32(corrected) === written.readUInt32BE(MARKER_BYTES)
 }
 
-/** True if the intact record contains a sector of zeros, so that any damage would make it look torn. */
+/**
+ * True if the intact record contains a sector of zeros. If it is damaged later, it will look like a torn
+ * write.
+ */
 export function resemblesTorn(record: Buffer): boolean {
   return bytesBeforeZeroSector(record) < record.length
 }

@@ -4,7 +4,10 @@ import { paddingAfter } from './sectors.js'
 import type { Segment } from './segment.js'
 import { SyncedFile } from './synced-file.js'
 
-/** A file is filled in pieces of this size, so that a write of the log never queues behind much data. */
+/**
+ * A new segment is zero-filled in pieces of this size, so that a write of the log never queues behind much
+ * data.
+ */
 const ZEROS = Buffer.alloc(256 * 1024)
 
 /**

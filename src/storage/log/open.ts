@@ -26,8 +26,8 @@ import { SegmentWriter } from './segment-writer.js'
 import { WRITE_COUNTER, WriteCounter } from './write-counter.js'
 
 /**
- * The folder with the segments and the LevelDB that records their owner. They share a folder so that one
- * rename replaces both. Every release uses this LevelDB's lock as the lock of the data directory.
+ * The folder with the log segments and the LevelDB that records their owner, so that one rename replaces
+ * both. Every release uses this LevelDB's lock as the lock of the data directory.
  */
 export const LOG_DATABASE = 'db'
 const FIRST_HARD_STATE = { term: 0, vote: NOBODY }
@@ -62,8 +62,8 @@ export async function openLog(
     database = await openDatabase({
       directory,
       name: LOG_DATABASE,
-      // A new log begins as an empty log of format 1, so that conversion is the only way to create the first
-      // segment.
+      // A new log begins as an empty log of format 1, which is then converted. So only one code path creates
+      // the first segment.
       first: [
         [IDENTITY_KEY, encodeIdentity({ disk: randomInt(1, DISKS), ...identity })],
         [HARD_STATE_KEY, encodeHardState(FIRST_HARD_STATE, FIRST_HEAD)],
@@ -80,7 +80,10 @@ export async function openLog(
   }
 }
 
-/** Changes no segment unless the log is intact. */
+/**
+ * Opens the segments, after converting a log of format 1. Leaves the segments unchanged if the log is
+ * damaged.
+ */
 async function openSegments(
   database: Database,
   writeCounter: WriteCounter,

@@ -66,8 +66,8 @@ export class RecoverableLog {
   }
 
   /**
-   * Where the log ended when it was last written. Undefined unless that is certain, because unreadable data
-   * may hide a later write, such as a vote.
+   * Where the log ended when it was last written, or undefined if unreadable data may hide a later write,
+   * such as a vote.
    */
   get end(): LogEnd | undefined {
     const head = this.#head
@@ -111,8 +111,8 @@ export class RecoverableLog {
   }
 
   /**
-   * Without a marker row, either a conversion is unfinished or the row is damaged. The entries in the
-   * segments are then still valid, but do not show where the log ends.
+   * Reads the segments. If the marker row is missing, a conversion is unfinished or the row is damaged. The
+   * segments' entries are then still valid, but do not show where the log ends.
    */
   async #readSegments(location: string): Promise<void> {
     const marker = this.#marker

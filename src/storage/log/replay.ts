@@ -115,8 +115,7 @@ class Replay {
   #last: Pick<LogRecord, 'hardState' | 'head'> | undefined
   /**
    * The error for an entry that did not continue the log. It is thrown only at the end of the replay, because
-   * a later write may still replace the entry. That happens when the entry follows a replaced entry that was
-   * later compacted.
+   * the entry may be a stale one that a later write truncates.
    */
   #damage: DamagedLogError | undefined
 

@@ -30,8 +30,8 @@ export class SegmentLogStore implements LogStore {
   #writing = false
   #compacting = false
   /**
-   * The end of the chain of changes. Once a change has failed, all later ones reject with its error and write
-   * nothing.
+   * Resolves when the last queued change is done. Once a change has failed, all later ones reject with its
+   * error and write nothing.
    */
   #changed: Promise<void> = Promise.resolve()
 

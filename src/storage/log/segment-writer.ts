@@ -33,8 +33,8 @@ export class SegmentWriter {
    * Continues a log in a new segment, so that no file of an earlier process is modified in place.
    *
    * The last needed segment is replaced by a synced copy. That drops a torn write, and persists a write that
-   * reached only the page cache. Such a write may be a compaction, so obsolete segments are removed only
-   * afterwards.
+   * reached only the page cache. Obsolete segments are removed only afterwards, because that write may be the
+   * compaction that made them obsolete.
    */
   static async after(found: readonly FoundSegment[]): Promise<SegmentWriter> {
     const needed = found.filter(({ isNeeded }) => isNeeded)
@@ -111,8 +111,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Tasks run one at a time, so that packing never brings a removed file back, and they use only one thread
-   * of the pool.
+   * Runs background tasks one at a time, so that rewriting a segment never brings a removed file back, and
+   * only one pool thread is used.
    */
   #inBackground(task: () => Promise<void>): void {
     this.#background = this.#background.then(task).catch((error: unknown) => {

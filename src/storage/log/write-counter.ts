@@ -12,9 +12,9 @@ import { SyncedFile } from './synced-file.js'
 export const WRITE_COUNTER = 'write-counter'
 const UNFINISHED = `${WRITE_COUNTER}.unfinished`
 /**
- * The format byte of each synced slot. The 3 makes release 0.2.0 refuse the directory. Release 0.1.0 would
- * repair a directory without a readable slot, so the other slot keeps the 1; `encodeConvertedIdentity` stops
- * that release.
+ * The format byte of each of the two synced slots. The 3 makes release 0.2.0 refuse the directory. The 1
+ * keeps a slot readable for release 0.1.0, which would otherwise repair the directory instead of refusing it
+ * (see `encodeConvertedIdentity`).
  */
 const FIRST_BYTES = [1, 3] as const
 const NUMBER_BYTES = 6
@@ -36,8 +36,8 @@ const SYNC_EVERY_MS = 100
  * Counts the writes that this node has acknowledged, in a separate file. Without the count, a log that has
  * lost its end would look like one whose last write was torn or never begun.
  *
- * The counter lags by about 5 ms after kill -9, and by 100 ms after a power cut. It is never ahead of the
- * log, so it never reports a healthy disk as damaged.
+ * The stored count can lag the log by about 5 ms after kill -9, and 100 ms after a power cut. It is never
+ * ahead, so it never reports a healthy disk as damaged.
  */
 export class WriteCounter {
   readonly #file: SyncedFile

@@ -3,8 +3,8 @@ import { DamagedLogError, DamagedRecordsError } from '../../replica/ports/disk-e
 import type { RecoveredDisk } from '../../replica/ports/node-disk.js'
 
 /**
- * Throws a `DamagedLogError` or a `DamagedRecordsError` unless the checkpoint ends at an entry of the log, or
- * at its start.
+ * Checks that the checkpoint ends at an entry of the log, or at its start. Throws a `DamagedLogError` or a
+ * `DamagedRecordsError` otherwise.
  */
 export function checkConsistency({ start, entries, checkpoint }: Omit<RecoveredDisk, 'hardState'>): void {
   if (checkpoint === undefined) {

@@ -89,8 +89,8 @@ export class DirectoryCheck {
   }
 
   /**
-   * Installing a snapshot replaces the checkpoint database, possibly during this check. That must not be
-   * reported as a loss.
+   * Checks the checkpoint database. Installing a snapshot may replace it during the check, which is not a
+   * loss.
    */
   async #checkRecords(): Promise<LostDirectoryError | undefined> {
     const { location } = this.#disk.records

@@ -36,7 +36,7 @@ export function assertNoData(directory: string): Promise<void> {
 }
 
 /**
- * The permission has no effect on a node that already has log entries. Rejects with an
+ * Creates the permission file, which has no effect on a node with log entries. Rejects with an
  * `UnusableDirectoryError`.
  */
 export function permitFounding(founder: Founder): Promise<void> {
@@ -52,7 +52,7 @@ export function permitFounding(founder: Founder): Promise<void> {
 }
 
 /**
- * A permission holds only for the cluster, the node and the voters for which it was given. Rejects with an
+ * Resolves with true if the permission file names exactly this cluster, node and voters. Rejects with an
  * `UnusableDirectoryError`.
  */
 export function mayFound(founder: Founder): Promise<boolean> {

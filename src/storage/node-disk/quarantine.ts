@@ -9,8 +9,8 @@ import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 export const QUARANTINE = 'quarantine'
 
 /**
- * Moves a node's databases into the quarantine, and copies the write counter. The log is moved first: a
- * directory without it counts as damaged, so no node starts on the rest after an interruption.
+ * Moves a node's databases into the quarantine, and copies the write counter. The log is moved first, so that
+ * an interruption leaves a directory that counts as damaged, on which no node starts.
  */
 export async function quarantine(directory: string): Promise<void> {
   const names = await readdir(directory)

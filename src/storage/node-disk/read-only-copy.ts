@@ -10,10 +10,7 @@ import { LOG_DATABASE, SEGMENT_NAME, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'
 const COPY = 'lockkeeper-copy-'
-/**
- * Tables are linked instead of copied, because LevelDB never modifies them. The same holds for the segments
- * of an earlier process.
- */
+/** LevelDB never modifies a table, so tables are linked instead of copied. So are log segments. */
 const TABLE = /^\d+\.(ldb|sst)$/
 /**
  * The LevelDB files that are copied. LOCK is left out, because a process releases its lock when it closes any
@@ -65,8 +62,8 @@ async function makeRoot(original: string): Promise<string> {
 }
 
 /**
- * Removes the copies that killed processes have left in the data directory. Does so only if `root` is there
- * too, which proves that the directory is writable.
+ * Removes the copies that killed processes have left in the data directory. It does so only if the current
+ * copy, `root`, is there too, which proves that the directory is writable.
  */
 async function removeAbandoned(original: string, root: string): Promise<void> {
   const paths = (await readdir(original))

@@ -12,9 +12,9 @@ export const REPLACEMENT = 'replacement'
 
 /**
  * Replaces the disk in `directory` with the one that `build` creates, and moves the old disk to the
- * quarantine. The old disk is unchanged until the new one is complete and durable; after a later crash, the
- * next start finishes the replacement. Unrelated files stay. Rejects with the error of `build`, or with an
- * `UnusableDirectoryError`.
+ * quarantine. The old disk is unchanged until the new one is complete and durable. If the process crashes
+ * after that, the next start finishes the replacement. Unrelated files stay. Rejects with the error of
+ * `build`, or with an `UnusableDirectoryError`.
  */
 export function replaceNodeDisk(
   directory: string,

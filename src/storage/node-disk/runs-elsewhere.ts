@@ -9,7 +9,10 @@ import { inDirectory } from '../files/errors.js'
  */
 export const RUNS_ELSEWHERE = 'runs-elsewhere'
 
-/** Only the existence of the file counts: `note` is for people. Rejects with an `UnusableDirectoryError`. */
+/**
+ * Creates the `RUNS_ELSEWHERE` file, with a `note` for the operator. Rejects with an
+ * `UnusableDirectoryError`.
+ */
 export function recordRunsElsewhere(directory: string, note: string): Promise<void> {
   return inDirectory(directory, async () => {
     await writeFile(join(directory, RUNS_ELSEWHERE), `${note}\n`, { mode: 0o600, flush: true })

@@ -117,7 +117,7 @@ function isOfNewDisk(name: string): boolean {
 
 async function hasData(directory: string, names: readonly string[]): Promise<boolean> {
   // Check the counter first, because opening a database rewrites its files. A count of 0 proves nothing,
-  // since it may lag behind the log.
+  // since the counter may lag behind the log.
   const counter = await WriteCounter.open(directory)
   await counter?.close()
   if (counter !== undefined && counter.acknowledged > 0) return true
