@@ -103,7 +103,9 @@ export class Deadlines {
   }
 }
 
-/** This is a total order, so the result never depends on the shape of the heap. */
+/**
+ * Orders deadlines by time, kind and id. The order is total, so it never depends on the shape of the heap.
+ */
 export function isBefore(a: Deadline, b: Deadline): boolean {
   if (a.at !== b.at) return a.at < b.at
   if (a.kind !== b.kind) return a.kind < b.kind

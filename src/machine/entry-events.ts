@@ -58,7 +58,7 @@ export class EntryEvents {
     this.#lists.steadySessions.push(session)
   }
 
-  /** Notes that a claim that may not wait was refused because these names were not free. */
+  /** Notes that a try-lock or a scheduled run was turned away because these names were not free. */
   noteRefusal(names: readonly string[]): void {
     this.#lists.refusedNames.push(...names)
   }

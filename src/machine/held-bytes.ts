@@ -27,7 +27,7 @@ export const BYTES = {
   work: 80,
   /** The extra size of a claim with an owner. */
   owner: 340,
-  /** The extra size of a key. A queue key also adds `queueKey`. */
+  /** The extra size of a Redis or etcd key. A queue key also adds `queueKey`. */
   key: 70,
   queueKey: 270,
   /** A stored reply to a swap. Each of its steps adds `swapStep`. */
@@ -57,8 +57,8 @@ export const BYTES = {
   /** A cooldown, a suspension or a capacity. */
   nameAttribute: 210,
   /**
-   * A stored result, without its strings. The true size is greater, but `queue` includes two lists of claims
-   * that such a name does not have.
+   * A stored result, without its strings. This is less than the true size, to offset two lists of claims that
+   * `queue` counts and such a name lacks.
    */
   storedResult: 90,
   /** A schedule, without its strings. Each run in its history adds `run`. */
@@ -88,8 +88,8 @@ export function permitsBytes({ mode }: Pick<Claim, 'mode'>): number {
 }
 
 /**
- * The memory that the claim may need later, when it is too late to refuse: for its grant, and for the
- * cooldowns that it leaves, which store `user`.
+ * The memory that the claim may need later, when it can no longer be refused: for its grant, and for its
+ * cooldowns, each of which stores `user`.
  */
 export function promisedBytes(
   claim: Pick<Claim, 'mode' | 'names' | 'options' | 'token'>,
@@ -134,10 +134,7 @@ export function lossBytes(losses: readonly Notice[]): number {
   return losses.reduce((bytes, loss) => bytes + BYTES.loss + textSizeOfNotice(loss, textBytes), 0)
 }
 
-/**
- * The estimate includes the name, because there may be no claim that counts it. The data of a result counts
- * with its true size.
- */
+/** Estimates an attribute's memory, including its name, because the name may have no claim that counts it. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
   const texts = textSizeOfMachineRecord(attribute, textBytes)
   if (attribute.kind !== 'storedResult') return texts + BYTES.nameAttribute

@@ -79,15 +79,15 @@ export interface EntryResult {
   /** The changes of claims, in the order in which they took effect. */
   readonly changes: readonly NameChange[]
   /**
-   * Names whose attributes have changed, perhaps without a change of any claim: a suspension has begun, an
-   * outcome was recorded late, or any attribute has ended.
+   * Names on which a suspension has begun, an outcome was recorded late, or an attribute has ended, perhaps
+   * without a change of any claim.
    */
   readonly otherNames: readonly string[]
-  /** Names that were not free for a claim that may not wait. */
+  /** Names that were not free for a try-lock or a scheduled run. */
   readonly refusedNames: readonly string[]
   /** Names whose schedule may have changed. */
   readonly scheduleNames: readonly string[]
-  /** Sessions that a renewal has made steady (see `isSteady`), or has kept steady. */
+  /** Sessions that a renewal has left without a deadline: see `isSteady`. */
   readonly steadySessions: readonly SessionId[]
   /**
    * Sessions that expired with claims, for the node's log output. Unlike events, they are not part of the
@@ -209,8 +209,8 @@ export class Machine {
   }
 
   /**
-   * Grows with each change of the members, disks, access policy, revocations or founding id. A restarting
-   * node needs these before anything else.
+   * Grows with each change of the members, disks, access policy, revocations or founding id. Such a change
+   * triggers an early checkpoint.
    */
   get membersRevision(): number {
     const { members, disks, access, revocations } = this
@@ -325,8 +325,7 @@ export class Machine {
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest
     restored.#digest.number(newest)
-    // Different versions may keep different records in a restore, so mix in their number to make such digests
-    // differ.
+    // Versions may differ in which records a restore keeps. Mixing the count into the digest reveals that.
     if (restored.dirtyRecords.size > 0) restored.#digest.number(restored.dirtyRecords.size)
     return restored
   }
@@ -379,7 +378,10 @@ export class Machine {
     return views.viewSessions(this.#lifecycle, after, limit)
   }
 
-  /** Refuses a user without a role, unless the user still has a session, and so may have keys to release. */
+  /**
+   * Refuses a user without a role. A user that still has a session is let through, because it may have keys
+   * to release.
+   */
   checkRoleOrSession(principal: Principal): Refused | undefined {
     const hasSession = (this.sessions.usages.get(principal.name)?.sessions ?? 0) > 0
     return hasSession && this.rules.ownerMayRemoveKey ? undefined : this.access.rules.checkRole(principal)
@@ -538,7 +540,7 @@ export class Machine {
     const raised = raisedRules(this.rules, level, this.levelMax)
     if (raised.oldHosts === undefined) this.rules.oldHosts?.retire(this.#lifecycle)
     this.#lifecycle.rules = raised
-    // In a cluster that was migrated from format 0, tokens may be ahead of revisions.
+    // In a cluster that was migrated from storage format 0, tokens may be ahead of revisions.
     if (this.rules.tokensAreRevisions) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }
 }

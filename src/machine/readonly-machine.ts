@@ -5,8 +5,8 @@ import type { Claim } from './names/queues.js'
 import type { RequestSlot, Session } from './sessions/sessions.js'
 
 /**
- * The read-only interface of the machine, for all code except the applier. The objects that it returns are
- * live, and change as entries are applied.
+ * The read-only interface of the machine. The objects that it returns are live, and change as entries are
+ * applied.
  */
 export interface ReadonlyMachine
   extends Pick<

@@ -66,8 +66,8 @@ export class Requests {
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
     const reply = refusal ?? this.#performNew(session, request)
     const isFinal = reply.kind !== 'refused' || reply.code !== 'BUSY'
-    // `BUSY` is stored only for adapters. They report it to their client as not done, so a late copy of the
-    // request must not be performed.
+    // `BUSY` is stored only in adapter sessions. An adapter tells its client that nothing was done, so a late
+    // copy of the request must not be performed.
     if (isFinal || session.use === 'adapter') this.#remember(session, request, hash, reply)
     return reply
   }
@@ -91,9 +91,9 @@ export class Requests {
   }
 
   /**
-   * True if this request could have produced the stored reply, which a forgeable hash cannot prove. A grant
-   * must not exceed the requested permits, because those bound the work of an entry. A queued claim must have
-   * the request's names and at least as much data, because the node keeps the request while the claim waits.
+   * True if this request could have produced the stored reply. The hash cannot prove that, because a client
+   * can forge it. These checks keep a small request from getting a large grant, and a large request from
+   * staying in a node's memory while a small claim waits.
    */
   #couldHaveCaused(request: Request, reply: CommandReply): boolean {
     if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) <= permitsOf(request)
@@ -247,8 +247,8 @@ export class Requests {
   }
 
   /**
-   * True if a leftover may have caused the refusal. The first claims on a name decide its use, and whether an
-   * upgrade comes too late.
+   * True if a leftover may have caused the refusal. `CONFLICT` and `UPGRADE_BEHIND` depend on a name's first
+   * holder or waiter, which may have ended.
    */
   #isDueToLeftover(reply: CommandReply, { names }: Acquire): boolean {
     const isOfFirst =
@@ -257,9 +257,9 @@ export class Requests {
   }
 
   /**
-   * Refuses a claim that would have to wait and may not, or that closes a deadlock. Even a grantable claim
-   * can close one, by overtaking claims that its own owner waits for. A steal is exempt, because it has
-   * already evicted the holders.
+   * Refuses a try-lock that would have to wait, a waiter beyond the user's quota, and a claim that closes a
+   * deadlock. Even a grantable claim can close one, by overtaking claims that its owner waits for. A steal
+   * skips the last two checks, because it has already evicted the holders.
    */
   #checkWait(session: Session, claim: Claim, { waitMs }: Acquire, isWaiting: boolean): Refused | undefined {
     if (waitMs === 0 && isWaiting) {
@@ -361,7 +361,7 @@ export class Requests {
       if (claim.session !== session.id || claim.options.owner !== options.owner) continue
       if (claim.mode.kind !== mode.kind && claim.mode.kind !== 'exclusive') continue
       if (!isOnAll(queues, claim) || this.#lifecycle.hasEnded(claim)) continue
-      // Skip a claim that an upgrade is about to replace, along with its token.
+      // Skip a claim that a waiting upgrade will replace, because its token ends with it.
       if (upgradeOf(claim) !== undefined) continue
       if (first === undefined || claim.token! < first.token!) first = claim
     }
@@ -411,7 +411,7 @@ export class Requests {
   #promote(id: number, { names, mode }: Claim): boolean {
     const successor = this.#lifecycle.claims.get(id)
     if (successor === undefined || successor.token !== undefined || mode.kind !== 'exclusive') return false
-    // A queue key cannot be a successor, because its client would go on waiting for the older keys.
+    // A queue key cannot be a successor, because its etcd client would still wait for the older keys.
     if (successor.keyed !== undefined || this.#lifecycle.isOver(successor)) return false
     if (!successor.names.every((name) => names.includes(name))) return false
     this.#lifecycle.claims.promote(successor)
@@ -436,9 +436,7 @@ export class Requests {
     return DONE
   }
 
-  /**
-   * Returns the session's claim with this token, or a refusal. So an old token never affects the next holder.
-   */
+  /** Returns the session's claim with this token, or a refusal. */
   #findHeld(session: Session, token: number): Claim | Refused {
     if (token >= this.#lifecycle.claims.nextToken) return refusals.TOKEN_NEVER_GRANTED
     const claim = this.#lifecycle.claims.withToken(token)
@@ -496,8 +494,8 @@ function tokenIn(request: Request): number {
 }
 
 /**
- * True if the claim is in all these queues. It compares queues because names may be long, and differ only at
- * their ends.
+ * True if the claim is in all these queues. It compares queues and not names, because comparing long names is
+ * slow.
  */
 function isOnAll(queues: ReadonlySet<Queue | undefined>, { places }: Claim): boolean {
   return places.filter(({ queue }) => queues.has(queue)).length === queues.size

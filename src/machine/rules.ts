@@ -25,7 +25,7 @@ export interface Rules extends ScheduleRules {
   readonly tokensAreRevisions: boolean
   /** A user needs no permission and no role to compare and remove its own keys. */
   readonly ownerMayRemoveKey: boolean
-  /** Taking over the key of another user with its value needs the permission `read`. */
+  /** Taking over another user's key and keeping its value needs the permission `read`. */
   readonly takeoverNeedsRead: boolean
   /** A key may have a longer TTL than a lease. */
   readonly allowsLongKeyTtls: boolean
@@ -42,12 +42,16 @@ export interface Rules extends ScheduleRules {
   readonly hasSchedules: boolean
   /**
    * Each user has a limit in the result quota (see `ResultQuota`), and a node that is short of memory can
-   * have a result dropped.
+   * replace a result with `(done)`.
    */
   readonly sharesResultRoom: boolean
-  /** A logged renewal makes a session steady: see `sessions/renewals.ts`. */
+  /**
+   * A logged renewal removes the session's deadline, and the leader tracks later renewals: see `isSteady`.
+   */
   readonly hasSteadySessions: boolean
   readonly recordsWhoSuspends: boolean
-  /** True if new `once` work must be refused because its key appears to have no id. */
+  /**
+   * True if new `once` work must be refused because its key appears to lack an id, as in `order/undefined`.
+   */
   readonly lacksId: (key: string, priority: number) => boolean
 }

@@ -5,8 +5,9 @@ import type { Heap } from './process/heap.js'
 const LAG = { begin: 4_096, end: 64 } as const
 
 /**
- * Discards the heap measurement when a node has caught up. Loading the state, replaying a long log or
- * installing a snapshot keeps much temporary data alive, and counting that would make the node refuse locks.
+ * Discards the last heap measurement when a node has caught up. Loading the state, replaying a long log or
+ * installing a snapshot keeps much temporary data alive, and counting that would make the node refuse locks
+ * for lack of memory.
  */
 export class CatchUpGarbage {
   readonly #replica: Pick<Replica, 'lag' | 'appliedIndex' | 'hasAppliedTerm'>

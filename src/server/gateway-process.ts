@@ -22,13 +22,14 @@ import { GatewayLink } from '../service/link/gateway-link.js'
 import { memoryCeiling, memorySettingsOf } from './process/gateway-memory.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
-/** A gateway that is loading its code on a busy host may miss this many reports. */
+/** While a gateway loads its code, it may miss this many of its periodic reports before it is killed. */
 const STARTING_REPORTS_MAX = 60
 /** The minimum time between two starts of the gateway. */
 const RESTART_MS = 1_000
 /**
- * The node gives up when starts have failed this often in a row, and for this long. A start succeeds once the
- * ports are open, however soon the gateway then dies; otherwise clients could bring down the core.
+ * The node gives up when starts of the gateway have failed this often in a row, and for this long. A crash
+ * after the ports have opened does not count, or a client that can crash the gateway could also stop the
+ * core.
  */
 const FAILED_STARTS_MAX = { count: 3, ms: 10_000 } as const
 
@@ -39,8 +40,8 @@ interface StateWaiter {
 }
 
 /**
- * Starts the gateway of a node, and restarts it if it ends, hangs or takes too much memory. Sessions don't
- * depend on it.
+ * Starts the gateway of a node, and restarts it if it ends, hangs or takes too much memory. Sessions survive
+ * a restart.
  */
 export class GatewayProcess {
   /** Resolves when the admin port listens. Rejects with a `ListenError` or a `CredentialsError`. */
@@ -194,8 +195,8 @@ export class GatewayProcess {
     if (failure === undefined && this.#killReason === undefined) this.#outage = undefined
     const isAwaited = this.#waiters.some((waiter) => waiter.sequence <= sequence)
     this.#settle(sequence, failure && errorOf(failure))
-    // Kill a restarted gateway after any failure, because its setup may have failed, and only a new process
-    // repeats that.
+    // Kill the gateway if nobody waits for this failure, or if it is a restarted one. Its setup may have
+    // failed, and only a new process repeats the setup.
     if (failure !== undefined && (!isAwaited || this.restarts > 0)) this.#kill(failure.message)
   }
 
@@ -220,8 +221,8 @@ export class GatewayProcess {
     this.#link?.close()
     this.#link = undefined
     if (this.#failure !== undefined) return
-    // Give up if the first start fails, unless a signal to the process group arrived before the gateway could
-    // ignore it.
+    // Give up if the first start fails. The exception is a signal to the process group, which kills a gateway
+    // that has not begun to ignore it yet.
     if (!this.#hasStarted && !/^SIG(INT|TERM|HUP|QUIT)$/.test(reason))
       return this.#giveUp(new Error(`the gateway could not start (${reason})`))
     // A node that is stopping does not wait for a new gateway.

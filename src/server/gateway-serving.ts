@@ -36,7 +36,7 @@ interface CoreSockets {
 }
 
 /**
- * Serves the calls that the gateway passes on, for one run of a node. It adds what only a real process has,
+ * Serves the calls that the gateway passes on, until the node stops. It adds what only a real process has,
  * such as the audit log and diagnostics.
  */
 export class GatewayServing {
@@ -45,8 +45,8 @@ export class GatewayServing {
   readonly #logger: Logger
   readonly #auditLog: AuditLog | undefined
   /**
-   * The certificates of the client port, which the gateway uses. The core only reports their expiry and
-   * protects them from revocation.
+   * The certificates of the gateway's client port. The core reads them only to report their expiry, and to
+   * refuse their revocation.
    */
   readonly credentials: CredentialFiles | undefined
   #sockets!: CoreSockets
@@ -95,7 +95,7 @@ export class GatewayServing {
       stop: async () => {
         catchUp.stop()
         await servedClients.drain(() => gateway.drain())
-        // The gateway confirms this second drain only after it has passed on the last responses. The admin
+        // Drain again, because the gateway confirms only after it has passed on the last responses. The admin
         // port stays open.
         await gateway.drain()
         audit?.stop()

@@ -30,7 +30,7 @@ export interface NodeSettings {
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
   readonly preference?: LeaderPreference | undefined
-  /** The growth of the log between two checkpoints. */
+  /** The bytes by which the log grows between two checkpoints. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
   readonly proposalLimits: ProposalLimits
@@ -39,9 +39,9 @@ export interface NodeSettings {
    * it.
    */
   readonly workMax?: number
-  /** The time for client requests in each turn of the event loop. */
+  /** The time that each queue of client work may take per turn of the event loop. */
   readonly workBudgetMs: number
-  /** The limit of the `SessionBudget`; undefined means no limit. */
+  /** The most renewals per second that all sessions together may need, or undefined for no limit. */
   readonly renewalsPerSecondMax?: number
   /** Names with these prefixes get separate metrics. */
   readonly metricsPrefixes: readonly string[]
@@ -49,7 +49,7 @@ export interface NodeSettings {
 
 /**
  * Everything that differs between a server process, the simulation and tests. `start-node.ts` creates the
- * real implementations. A member typed with `Pick` must keep the contract of its class.
+ * real implementations. A stand-in for a class must keep that class's contract.
  */
 export interface NodePorts {
   readonly clock: Clock

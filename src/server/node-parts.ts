@@ -42,7 +42,8 @@ export async function createParts(settings: NodeSettings, ports: NodePorts): Pro
   const { clock, transport, identity } = ports
   const consensus = await createConsensus(settings, ports)
   const { replica } = consensus
-  // The number is random, so that replies to an earlier process of this node cannot match a new request.
+  // Request numbers start at random, so that replies to an earlier process of this node cannot match a new
+  // request.
   const firstNumber = randomId(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const steadySessions = new SteadySessions({ replica, proposals, clock })

@@ -57,8 +57,8 @@ export class Node {
       await transport.start(this.#peerHandlers())
       // The free space must be measured before the first request is admitted.
       await reserves.start()
-      // A node that has lost its disk takes no clients, because as a sole voter it could grant locks until it
-      // is stopped.
+      // A node that has lost its disk takes no clients: if it took itself for the only voter, it could grant
+      // locks on its own.
       if (!fencing.isLost) await api.listen()
       this.parts.preferredLeader.start()
     } catch (error) {
@@ -84,8 +84,8 @@ export class Node {
     if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
     await api.stop()
-    // The scheduler stops this late because the new leader starts no run until every connected voter has
-    // reported its time.
+    // Stop the scheduler only now, because it reports this node's clock, and a new leader delays scheduled
+    // runs while a connected voter's report is missing.
     this.parts.scheduler.stop()
     this.parts.unloggedRenewals.stop()
     proposals.stop()
@@ -123,7 +123,8 @@ export class Node {
     const laggingClock = new LaggingClockLog(logger, clock)
     const garbage = new CatchUpGarbage(replica, heap)
     return {
-      // Replies come before events, so that the request of a queued claim listens before it is decided.
+      // Deliver replies before events, because a `queued` reply registers its request for the event that
+      // decides the claim.
       onApplied: (applied) => {
         steadySessions.onApplied(applied)
         proposals.onApplied(applied)

@@ -15,7 +15,7 @@ export interface CheckedParts {
 
 /**
  * Returns the readiness checks, which all pass if this node serves clients and counts towards the majority. A
- * rolling restart then stops the next node.
+ * rolling restart waits for them before it stops the next node.
  */
 export function checksOf({
   replica,
@@ -56,8 +56,8 @@ function lagProblem({ lag: { entries }, hasAppliedTerm }: CheckedParts['replica'
 }
 
 /**
- * This check never fails, because all nodes run low together, and clients must still reach them to renew and
- * release.
+ * This check never fails, because nodes tend to run low together, and clients must still reach them to renew
+ * and release.
  */
 function reserveCheck({ resource, freeBytes, reserveBytes }: Reserves['readings'][number]): Check {
   const note = `but low: ${freeBytes} bytes are free, and ${reserveBytes} are the reserve; see "Something is wrong" in docs/operate/troubleshooting.md`

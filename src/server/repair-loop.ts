@@ -57,8 +57,7 @@ async function repairUntil(
   loss: unknown,
   { config, logger, gateway }: NodeRun,
 ): Promise<void> {
-  // Refusals on the client port show operators that the node is running. The repair itself does not need the
-  // port.
+  // Open the client port during the repair, so that operators get a refusal and see that the node is running.
   await gateway.listen().catch((err: unknown) => logger.warn({ err }, 'the port for clients stays closed'))
   const repaired = repair(config, loss, logger, stop).catch((error: unknown) => {
     if (!stop.aborted) throw error

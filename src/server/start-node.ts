@@ -1,5 +1,5 @@
-// Loads the native add-on that decodes strings faster. The codecs import 'msgpackr/pack', so that the test
-// kit runs without it.
+// Loads the native add-on that decodes strings faster. The codecs import only 'msgpackr/pack', so that the
+// test kit runs without the add-on.
 import 'msgpackr'
 import { join } from 'node:path'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
@@ -42,8 +42,8 @@ const BYTES_PER_MIB = 1024 * 1024
 
 export interface ProcessPorts extends Pick<NodePorts, 'logger' | 'onFatal'> {
   /**
-   * The gateway outlives the node, which may be repaired and restarted. If the gateway cannot start, neither
-   * can the node. A data directory in use is reported first, because that error names the other process.
+   * The gateway process, which outlives a repair and restart of the node. If it cannot start, neither can the
+   * node.
    */
   readonly gateway: GatewayProcess
 }
@@ -60,7 +60,10 @@ export interface RunningNode {
   readonly emptyLog: EmptyLog
   /** Returns true if a peer has reported that this node has lost acknowledged data. */
   readonly isFencedOff: () => boolean
-  /** Call this when the node is fenced off and the others have a leader. The node then gives up its disk. */
+  /**
+   * Call this when the node is fenced off and the other nodes have a leader. The node then treats its disk as
+   * lost.
+   */
   readonly othersLead: () => void
   /** Sends clients to other nodes, and resolves after the last write. */
   stop(): Promise<void>
@@ -178,7 +181,7 @@ async function openPorts(
     disk: disk.identity.disk,
     parts: disk,
     credentials,
-    // A heartbeat should take well under half of an election timeout.
+    // Round trips that stay above this are logged, because they can cause needless elections.
     roundTripMsMax: (config.timing.tickMs * config.timing.electionTicks) / 4,
     clock: systemClock,
     random,

@@ -62,7 +62,10 @@ export const POLICY = struct('Policy', {
   },
 })
 
-/** Result limits are stored next to the policy, because `PolicyRole` cannot get another field. */
+/**
+ * Result limits are stored next to the policy, because a struct that is nested in a command, such as
+ * `PolicyRole`, must never gain a field.
+ */
 export const RESULT_LIMIT = struct('ResultLimit', {
   doc: 'How many bytes of the quota of results each user with this role may use.',
   common: { role: [text(LIMITS.labelBytesMax, 1)], bytes: [integer(1, LIMITS.resultQuotaBytesMax)] },

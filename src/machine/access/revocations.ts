@@ -22,8 +22,8 @@ const CALLER_REVOKED = refuse(
 const CHANGED = refuse('BUSY', 'not performed, because another revocation came first; send the request again')
 
 /**
- * The certificates that nodes refuse. They are kept apart from the access policy, because an older program
- * would drop them when it replaces the policy.
+ * The revoked certificates. They are not part of the access policy, because an older client would drop them
+ * when it replaced the policy.
  */
 export class Revocations implements Bookkeeping {
   readonly kind = 'revocations'
@@ -67,8 +67,8 @@ export class Revocations implements Bookkeeping {
   }
 
   /**
-   * Adds `node:N@clusterId` for each revoked `node:N`. A restored cluster needs this, because it may have a
-   * member with the number of a node that the old cluster removed.
+   * Adds `node:N@clusterId` for each revoked `node:N`, so that a node that the old cluster removed stays
+   * revoked even if the restored cluster has its own node N.
    */
   addFormerCluster(clusterId: string): void {
     const added = this.all
@@ -85,8 +85,8 @@ export class Revocations implements Bookkeeping {
   }
 
   /**
-   * Refuses a bad selector, and revoking one's own certificate. It also refuses a revoked caller, so that two
-   * administrators cannot revoke each other at once.
+   * Refuses an invalid selector, and a caller that revokes its own certificate. A revoked caller is refused
+   * too, so that two administrators cannot revoke each other at once.
    */
   #check({ selector, undo, shown }: RevokeCertificates, rules: Rules): Refused | undefined {
     if (!isSelector(selector) || (!rules.revokesOtherClusters && namesCluster(selector)))

@@ -48,7 +48,9 @@ export class RoleSet {
     return { isAllowed: allowedBy !== undefined, decidedBy: allowedBy }
   }
 
-  /** Returns how many of the possible names with this prefix the client may not read. */
+  /**
+   * Returns whether the client is denied reading none, some or all of the possible names with this prefix.
+   */
   hiddenIn(prefix: string): 'none' | 'some' | 'all' {
     const { isAllowed, decidedBy } = this.authorize('read', prefix)
     if (!isAllowed && decidedBy !== undefined) return 'all'

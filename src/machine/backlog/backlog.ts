@@ -2,9 +2,8 @@
  * The work that no command asks for: expiring sessions and other deadlines, removing leftovers (see
  * `leftovers.ts`), and granting the names that this frees. Each log entry does a bounded part of it.
  *
- * Small work does not wait behind large work. Each kind has a share of the budget, a command or an eviction
- * takes at most half of what is left, and the smallest session is removed first. Each of these makes its own
- * grants.
+ * Small work does not wait behind large work: each kind of work has a share of the budget, a command or an
+ * eviction takes at most half of what is left, and the smallest ended session is removed first.
  */
 
 import { LIMITS } from '../commands/limits.js'
@@ -72,7 +71,7 @@ export class Backlog extends BacklogSteps {
   afterCommand(): void {
     const { budget, claims } = this.lifecycle
     budget.allow(1)
-    // The command has changed the access policy, so start rechecking the waiters on its budget.
+    // '' means that the command has changed the access policy. Start rechecking the waiters on its budget.
     if (this.lifecycle.recheckedUpTo === '') this.lifecycle.recheckWaiters()
     this.lifecycle.grantNewWaiters()
     claims.newWaiters.close()

@@ -51,7 +51,7 @@ export class Budget {
     return this.#left <= 0
   }
 
-  /** True if `work` would bring the total to twice the budget. At that point, even urgent work is delayed. */
+  /** True if spending `work` would use up twice the budget, which is the limit even for urgent work. */
   isOverdrawnAfter(work: number): boolean {
     return this.#left - work <= -this.#overdraft
   }

@@ -25,12 +25,12 @@ export class Evictions {
     return this.#byKey.get(keyOf(kind, name))
   }
 
-  /** Returns the token up to which holders have lost the name, or 0 if it has no eviction. */
+  /** Returns the greatest token whose holder is evicted from the name, or 0 if the name has no eviction. */
   upTo(name: string): number {
     return this.#upTo.get(name) ?? 0
   }
 
-  /** True if an eviction in progress has ended the claim. Members and waiters are never evicted. */
+  /** True if an eviction in progress has ended the claim. Waiters and group members are never covered. */
   covers(claim: Claim): boolean {
     return this.#nameLostBy(claim) !== undefined
   }

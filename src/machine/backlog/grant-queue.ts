@@ -71,8 +71,8 @@ export class GrantQueue {
   }
 
   /**
-   * Takes the next claim, or returns undefined if that claim no longer waits. The queue must not be empty.
-   * Claims that are added meanwhile come after the current group.
+   * Takes the next claim from the queue, which must not be empty. Returns undefined if that claim no longer
+   * waits.
    */
   take(): Claim | undefined {
     if (this.#current.length === 0) this.#beginGroup()

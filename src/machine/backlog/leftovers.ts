@@ -50,9 +50,11 @@ export interface LeftoverRules extends SessionCounting {
   areFirst(lifecycle: LeftoverState, names: readonly string[]): boolean
   /** True if the claim's wait limit should be extended: see `waitsOnlyForBacklog`. */
   extendsWait(lifecycle: LeftoverState, claim: Claim, at: number): boolean
-  /** True if a new steal must let an earlier steal have these names first. */
+  /**
+   * True if a new steal must be retried later, because an earlier steal still waits for one of these names.
+   */
   delaysSteal(lifecycle: LeftoverState, names: readonly string[]): boolean
-  /** True if a steal ends the name's cooldown when its delayed eviction completes. */
+  /** True if a steal whose eviction took several entries should now end the name's cooldown. */
   stealEndsCooldown(lifecycle: LeftoverState, name: string): boolean
 }
 
@@ -67,14 +69,14 @@ export const LEFTOVERS: LeftoverRules = {
   areFirst: hasLeftoverFirst,
   extendsWait: waitsOnlyForBacklog,
   delaysSteal,
-  // If other work removed the holders first, the stealing claim may already have held the name and left a
-  // cooldown, which must stay.
+  // End the cooldown only while the stealing claim still waits. Otherwise that claim may already have held
+  // the name, and left a cooldown of its own.
   stealEndsCooldown: isStealFirst,
 }
 
 /**
- * A member is refused until all leftovers are removed from its group, because watchers such as barriers count
- * the members.
+ * Removes the leftovers in the way of an acquire. Joining a group is refused while it has leftovers, because
+ * watchers such as barriers would count them as members.
  */
 function clearFor(lifecycle: LeftoverState, { names, mode }: Acquire): Refused | undefined {
   if (mode.kind !== 'member') clearNames(lifecycle, names)
@@ -121,8 +123,7 @@ function clearGroup(lifecycle: LeftoverState, name: string): boolean {
 
 /**
  * Removes the leftovers from a list, and returns false if it had to stop early. The first leftover is removed
- * even if the budget is spent, but not if it is overdrawn: an acquire may have 64 names, each with a leftover
- * on 64 more.
+ * even if the budget is spent, unless it is also overdrawn: see `isOverdrawnAfter`.
  */
 function clearList(lifecycle: LeftoverState, list: LinkedClaims, isHeadOnly: boolean): boolean {
   const { budget } = lifecycle
@@ -152,8 +153,8 @@ export function hasLeftoverFirst(lifecycle: LeftoverState, names: readonly strin
 }
 
 /**
- * True if this waiter would have had its names, or its stored result, at the time `at`, had there been no
- * backlog. Also true if there may be leftovers and the search runs out of budget.
+ * True if only the backlog has kept this waiter from getting its names or its stored result by the time `at`.
+ * If the search runs out of budget, it assumes so whenever there may be leftovers.
  */
 function waitsOnlyForBacklog(lifecycle: LeftoverState, claim: Claim, at: number): boolean {
   const mayLook = beginSweep(lifecycle)
@@ -165,8 +166,8 @@ function waitsOnlyForBacklog(lifecycle: LeftoverState, claim: Claim, at: number)
 }
 
 /**
- * True if a suspension or a cooldown keeps the claim out. A steal ignores the cooldown, which ends when the
- * last holder is evicted.
+ * True if a suspension or a cooldown keeps the claim out. A steal ignores the cooldown, because its eviction
+ * will end it.
  */
 function isBlocked({ evictions }: LeftoverState, queue: Queue, claim: Claim, at: number): boolean {
   const { name, cooldown, suspension } = queue

@@ -15,7 +15,10 @@ export class NewWaiters {
     this.#grantQueue = grantQueue
   }
 
-  /** Until `close`, added waiters stay here. `close` moves the rest to the grant queue. */
+  /**
+   * From now until `close`, added waiters are kept here. `close` moves the unexamined ones to the grant
+   * queue.
+   */
   open(): void {
     this.#isOpen = true
   }

@@ -5,8 +5,7 @@ import type { Claim, Task, TaskPlace } from '../names/queues.js'
 
 /**
  * Indexes claims by task, which is one owner in one session. Claims without an owner are not indexed. All
- * sessions share one map, because with a Map per session, one log entry could cause all of them to be
- * rehashed.
+ * sessions share one map, because one log entry could otherwise make many per-session maps rehash at once.
  */
 export class Tasks {
   readonly #byKey: LinearHashMap<Task>

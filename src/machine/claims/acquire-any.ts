@@ -30,8 +30,8 @@ export function acquireAny(lifecycle: ClaimLifecycle, session: Session, command:
 }
 
 /**
- * Default options must be the shared constant, as they are after a restart, because `claimBytes` compares
- * them by identity.
+ * Returns the shared constant if the options are the defaults, as a restarted node would. `claimBytes`
+ * recognizes them by identity, and must agree on all nodes.
  */
 function optionsOf({ owner, lockDelayMs, minHoldMs, traceParent }: AcquireAny): AcquireOptions {
   const options = { ...DEFAULT_ACQUIRE_OPTIONS, owner, lockDelayMs, minHoldMs, traceParent }

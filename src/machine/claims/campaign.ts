@@ -1,8 +1,8 @@
 import type { Claim } from '../names/queues.js'
 
 /**
- * Guesses whether the claim is a candidate in an election, which differs from a lock only in that candidates
- * publish a value. Only metrics depend on this guess, which the command line also makes.
+ * Guesses whether the claim is a candidate in an election, which differs from a lock only in that it
+ * publishes a value. Only metrics use this guess.
  */
 export function isCampaign({
   mode,

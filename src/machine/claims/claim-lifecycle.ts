@@ -54,8 +54,8 @@ export class ClaimLifecycle {
    */
   recheckedUpTo: string | undefined
   /**
-   * Nothing has been released after this time. It is the `at` of the previous entry until the first command
-   * of the current entry begins.
+   * The cluster time after which nothing has been released. It is the previous entry's `at` until this
+   * entry's first command begins.
    */
   unchangedSince = 0
   /** The `at` of the newest entry. Only this class changes it. */
@@ -100,8 +100,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Turns `LIMIT` into `BUSY` while there is a backlog. Limits and quotas count leftovers, so a retry may
-   * succeed.
+   * Turns `LIMIT` into `BUSY` while there is a backlog, because leftovers count toward limits, and a retry
+   * may succeed once they are removed.
    */
   unlessBehind(reply: CommandReply): CommandReply {
     const isLimit = reply.kind === 'refused' && reply.code === 'LIMIT'
@@ -173,8 +173,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Checks a first waiter that entered before its semaphore was resized, and so may be too large or be in a
-   * deadlock. Returns false if it simply keeps waiting.
+   * Refuses a claim if a resize has left the semaphore's first waiter too large or in a deadlock. Returns
+   * false if that waiter simply keeps waiting.
    */
   #refuseAfterResize(first: Claim): boolean {
     const { queue } = first.places[0]!
@@ -194,8 +194,8 @@ export class ClaimLifecycle {
 
   /**
    * Rechecks the permissions of a session's waiters after its client has reconnected, perhaps with other
-   * roles. To bound the grant queue, this covers only the first hundred claims, and none if that queue is
-   * long. The rest are checked before they are granted.
+   * roles. To bound the grant queue, it may skip some or all of them. Those are checked before they are
+   * granted.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
@@ -239,7 +239,7 @@ export class ClaimLifecycle {
     const waitedMs = this.at - claim.since
     this.claims.uncountWait(claim)
     const granted = this.claims.grant(claim, this.#nextToken, this.at)
-    // The waiter may have died, so work that is not repeatable begins only when its client asks again.
+    // The waiter's client may have died, so non-repeatable work begins only when that client acquires again.
     this.decide(claim, claim.work?.repeatable === false ? { kind: 'askAgain', claim: claim.id } : granted)
     this.#granted(claim, waitedMs)
   }
@@ -292,8 +292,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * True if a waiter timed out only because of the backlog. A timeout that is handled late must not benefit
-   * from a release that came after it.
+   * True if a waiter timed out only because of the backlog. Releases that came after its wait limit do not
+   * count.
    */
   #deservesExtension(claim: Claim): boolean {
     if (this.hasEnded(claim)) return false
@@ -318,8 +318,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Ends an attribute that is due. If a stored result still has waiters, each call answers one of them
-   * instead.
+   * Ends an attribute that is due. If it is a stored result that still has waiters, answers one waiter
+   * instead, and leaves the result for a later call.
    */
   expireAttribute(attribute: NameAttribute): void {
     const isResult = this.rules.resultReachesAllWaiters && attribute.kind === 'storedResult'
@@ -331,7 +331,7 @@ export class ClaimLifecycle {
 
   /** Removes a waiting claim, and replies to its request with `outcome`. */
   endWait(claim: Claim, outcome: Refused | StoredResultReply | ReportedReply, reason: EndReason): void {
-    // An offer that holds the reservation has already received `askAgain` as its reply.
+    // Do not reply twice: an offer for which a scheduled run is reserved has already received `askAgain`.
     const isAnswered = claim.offer && this.schedules.get(claim.names[0]!)!.reservation?.claim === claim.id
     if (!isAnswered) this.decide(claim, outcome)
     this.leave(claim, reason)
@@ -368,8 +368,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Refuses the waiting upgrade on a name whose holders are being evicted. Otherwise the upgrade would wait
-   * behind the steals.
+   * Refuses the upgrade that waits for a name whose holders are being evicted, because the shared claim that
+   * it would replace has ended.
    */
   endUpgradeIn(name: string): void {
     const upgrade = this.upgradeIn(name)
@@ -390,7 +390,7 @@ export class ClaimLifecycle {
 
   /**
    * Ends a claim by force, notifies its session, and records the intervention. The claim must be held, unless
-   * it is a key.
+   * it is a Redis or etcd key.
    */
   evict(claim: Claim, { kind, name, session: by, note }: Omit<Eviction, 'upTo'>): void {
     const { token = 0 } = claim
@@ -412,7 +412,10 @@ export class ClaimLifecycle {
     this.entryEvents.change('updated', claim)
   }
 
-  /** Removes a claim that has just entered, or an offer. No watcher has seen it, so nothing is reported. */
+  /**
+   * Removes a claim that has just entered, or an offer to run a schedule. No watcher has seen it, so nothing
+   * is reported.
+   */
   retract(claim: Claim): void {
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
@@ -475,8 +478,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Stores the outcome as the reply to the waiting request, and reports it. Keys are skipped, because no
-   * request waits for them.
+   * Stores the outcome as the reply to the waiting request, and reports it. Redis and etcd keys are skipped,
+   * because no request waits for them.
    */
   decide(claim: Claim, outcome: ClaimOutcome): void {
     if (claim.keyed !== undefined) return

@@ -10,7 +10,7 @@ export interface ClaimValues {
   readonly mode: Mode
   readonly isOnce: boolean
   readonly data: string
-  /** The key if the claim is a queue key, and otherwise ''. */
+  /** The claim's queue key (see `KeyStep`), or '' if it has none. */
   readonly queueKey: string
   readonly owner: string
   readonly traceParent: string

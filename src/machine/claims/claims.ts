@@ -40,7 +40,8 @@ import { WaitAges } from './wait-ages.js'
 
 const SHARED = { kind: 'shared' } as const
 /**
- * The ranks above all priorities. Upgrades have `first`, successors `first` or more, and steals `stealing`.
+ * The ranks above all priorities. An upgrade has the rank `first`, a successor at least `first`, and a steal
+ * `stealing`.
  */
 const RANK = { first: LIMITS.priorityMax + 1, stealing: Number.MAX_SAFE_INTEGER } as const
 const NOWHERE: readonly QueuePlace[] = []
@@ -174,7 +175,7 @@ export class Claims {
 
   /**
    * Restores the claims from records in any order. Claims enter in id order and are granted in token order,
-   * as on a node that never stopped. So a bounded search finds the same claims on every node.
+   * so that lists are ordered as on a node that never stopped. Bounded searches depend on that order.
    */
   *restoreAll(
     records: readonly ClaimRecord[],
@@ -294,7 +295,7 @@ export class Claims {
       this.queues.leave(place)
       this.reconsider(place.queue)
     }
-    // Changes and replies may refer to the claim for a while, and should not keep its places in memory.
+    // Changes and replies may keep the claim in memory for a while, so drop its references to the queues.
     claim.places = NOWHERE
   }
 

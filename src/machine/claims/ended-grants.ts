@@ -13,7 +13,7 @@ export function forgetEndedGrants(sessions: Sessions, claims: Claims, left: Clai
   if (slot?.seq !== left.seq || slot.reply.kind !== 'grantedAny') return
   const { grants } = slot.reply
   if (grants.length <= LIMITS.grantsRememberedMax) return
-  // Claims mostly end in the order of their grants, so the search begins with the last.
+  // Check the last grant first, because it is the most likely to be still held.
   if (grants.every((_, k) => claims.withToken(grants.at(-1 - k)!.token) === undefined))
     sessions.setReply(slot, GRANTS_GONE)
 }

@@ -1,7 +1,7 @@
 /**
  * The grant rule: a claim is granted when it is the first waiter on all its names, and compatible with the
- * holders of each. A claim on several names holds none of them while it waits. Any two claims have the same
- * order in all queues that they share, so they cannot block each other.
+ * holders of each. A claim on several names holds none of them while it waits. Any two waiters have the same
+ * order in all queues that they share, so they never wait for each other.
  */
 import type { PermitsMode } from '../commands/command.js'
 import type { Claim, Queue } from '../names/queues.js'
@@ -22,8 +22,8 @@ export function isGrantable(claim: Claim): boolean {
 }
 
 /**
- * True if the claim can hold the name together with its holders. Those are compatible with each other, so
- * checking the first is enough.
+ * True if the claim can share the name with its current holders. The holders are compatible with each other,
+ * so checking the first is enough.
  */
 export function isCompatible({ mode, options }: Claim, queue: Queue): boolean {
   const holder = queue.granted.first?.claim
@@ -56,7 +56,9 @@ export function isVacant(queue: Queue | undefined): boolean {
   )
 }
 
-/** Describes how a claim uses a name. All claims on a name, except members, must use it in the same way. */
+/**
+ * Describes how a claim uses a name. All claims on a name, except group members, must use it in the same way.
+ */
 export function useOf({ mode, options }: ClaimUse, queue?: Queue): string {
   if (mode.kind === 'permits') return `a semaphore of ${capacityOf(queue, mode)}`
   return options.fingerprint === undefined

@@ -96,8 +96,8 @@ export class InterventionHandler {
   }
 
   /**
-   * Refuses an eviction whose waiting upgrades would overdraw the budget, because they must be ended at once.
-   * The work of the first upgrade is not counted.
+   * Refuses an eviction if ending the upgrades that wait for its names would overdraw the budget. They cannot
+   * be left to a later entry. The first upgrade is not counted.
    */
   #checkUpgrades(names: readonly string[]): Refused | undefined {
     const [first, ...others] = new Set(names.flatMap((name) => this.#lifecycle.upgradeIn(name) ?? []))

@@ -11,8 +11,7 @@ export class InterventionLog implements Bookkeeping {
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
   readonly #hashSeed: number
   /**
-   * Grows to twice the limit before it is trimmed, so that adding is cheap: one entry may evict thousands of
-   * claims.
+   * The list grows to twice the limit before it is trimmed, because one entry may add thousands of evictions.
    */
   #recent: Intervention[] = []
   #all: readonly Intervention[] | undefined

@@ -3,9 +3,9 @@ import { type Deadline, Deadlines } from '../deadlines.js'
 import type { Claim } from '../names/queues.js'
 
 /**
- * Tracks when the minimum holds of held claims end. No reply depends on this. The leader logs the time more
- * often near these ends, as it does near deadlines. Otherwise a new leader would continue from a stale time,
- * and a release would leave too long a cooldown.
+ * Tracks when the minimum holds of held claims end, so that the leader can log the time more often near these
+ * ends. Otherwise a new leader would resume from an older cluster time, and a release would leave too long a
+ * cooldown. No reply depends on this class.
  */
 export class MinHolds {
   readonly #ends = new Deadlines()

@@ -2,8 +2,8 @@ import { OrderedKeys } from '../../collections/ordered-keys.js'
 import { PagedMap } from '../../collections/paged-map.js'
 
 /**
- * The index of ranks buffers only this many changes, because one log entry may read the ranks of a thousand
- * queues.
+ * The sorted ranks buffer only this many changes, because a read must apply them first, and one log entry may
+ * read a thousand queues.
  */
 const CHANGED_MAX = 16
 

@@ -1,6 +1,6 @@
 /**
- * Sets or unsets the capacity of a semaphore. The capacity is an attribute of the name, and outlasts the
- * claims. Otherwise a program with the old capacity would restore it as soon as the semaphore was idle.
+ * Sets or unsets the capacity of a semaphore. The capacity outlasts the claims, or a client that still uses
+ * the old capacity would undo the resize once the semaphore was idle.
  */
 import { clearNames, hasLeftoverFirst } from '../backlog/leftovers.js'
 import type { CommandReply, Refused, Resize } from '../commands/command.js'

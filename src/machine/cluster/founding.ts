@@ -11,8 +11,8 @@ import { refuse } from '../commands/refusals.js'
 /** 2020-01-01T00:00:00Z. */
 const TOKENS_EPOCH_MS = 1_577_836_800_000
 /**
- * The clock yields about a million tokens per second, so a cluster with fewer changes of claims never catches
- * up with it. Tokens reach 2^53 in the year 2298.
+ * Tokens from the clock advance by about a million per second, so they stay ahead of any cluster that changes
+ * claims less often. They reach 2^53 in the year 2298.
  */
 const TOKENS_PER_MS = 2 ** 10
 
@@ -32,8 +32,8 @@ export class Founding {
   /** The founding id, or 0 until it is set. */
   id = 0
   /**
-   * The number that the ids and tokens of a restored cluster must exceed. It is 0 unless that cluster still
-   * waits for its founding id.
+   * While a restored cluster waits for its founding id, the number that its ids and tokens must exceed.
+   * Otherwise 0.
    */
   awaitedAfter = 0
 

@@ -10,7 +10,10 @@ import type { MemberAddresses } from '../records/generated.js'
 
 const ACCEPTED: CommandReply = { kind: 'accepted' }
 
-/** All members share one record, because a member may come back, but the key of a deleted record must not. */
+/**
+ * All members share one record. With a record each, a returning member would reuse the key of a deleted
+ * record, which is not allowed.
+ */
 export class Members implements Bookkeeping {
   readonly kind = 'members'
   isRecorded = false

@@ -49,7 +49,7 @@ export interface StoredResultReply {
   readonly data: string
 }
 
-/** A scheduled run has begun, and holds its name. `dueMs` is 0 unless its host has a cron expression. */
+/** A scheduled run has begun, and holds its name. `dueMs` is its due time, or 0 without a cron expression. */
 interface BeganReply {
   readonly kind: 'began'
   readonly claim: ClaimId
@@ -76,7 +76,7 @@ export type RunReason =
   | 'forced'
   | 'givenBack'
 
-/** A report about a schedule, which an offer receives instead of a run. */
+/** A report about a schedule, which a host receives instead of a run. */
 export interface ReportedReply {
   readonly kind: 'reported'
   readonly about: 'skipped' | 'interrupted' | 'heldUp'
@@ -85,8 +85,8 @@ export interface ReportedReply {
 }
 
 /**
- * Tells the client to acquire again, which begins the work. It goes to a waiter for non-repeatable work, and
- * to an offer for which a scheduled run is reserved.
+ * Tells the client to acquire again, which then begins the work. It is sent to a waiter for non-repeatable
+ * work, and to the host for which a scheduled run is reserved.
  */
 interface AskAgainReply {
   readonly kind: 'askAgain'
@@ -115,7 +115,9 @@ export type CommandReply =
   | AskAgainReply
   | BeganReply
   | ReportedReply
-  /** The run that an operator requested is pending. `dueMs` is 0 unless a host has a cron expression. */
+  /**
+   * The run that an operator requested is pending. `dueMs` is its due time, or 0 without a cron expression.
+   */
   | { readonly kind: 'runDue'; readonly dueMs: number }
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }

@@ -124,8 +124,8 @@ const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_
 const OVERDUE = struct('OverdueSession', { common: { session: [ID], heardAt: [ID_OR_0] } })
 
 /**
- * Commands numbered from 64 on are requests of sessions. So a node can store the reply even to a request that
- * it does not know: see `decodeCommands`.
+ * Commands numbered from 64 on are requests of sessions, so a node can recognize even an unknown request, and
+ * store its refusal: see `decodeCommands`.
  */
 export const COMMAND = union('Command', '', 'op', 'What the log tells the machine to do.', {
   unknown: {

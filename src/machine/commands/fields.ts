@@ -6,8 +6,8 @@ export function checkInteger(what: string, value: number, min: number, max: numb
 }
 
 /**
- * Matches control characters, lone surrogates and U+FFFD. UTF-8 conversion turns broken text into U+FFFD, so
- * different broken names would collide.
+ * Matches control characters, lone surrogates and U+FFFD. U+FFFD replaces broken text in UTF-8, so allowing
+ * it would let different broken names collide.
  */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\ufffd]/u
 
@@ -52,7 +52,7 @@ export function checkTexts(
   return refuse('INVALID', `${what} must be distinct; name each once`)
 }
 
-/** Sorts instead of using a Set, which names must not pass through: see `LinearHashMap`. */
+/** Sorts instead of using a Set, because a Set would make V8 intern the names: see `LinearHashMap`. */
 function areDistinct(texts: readonly string[]): boolean {
   return [...texts].sort().every((text, k, sorted) => k === 0 || text !== sorted[k - 1])
 }

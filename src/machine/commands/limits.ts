@@ -1,18 +1,19 @@
 /**
  * The limits of everything that can grow in the state machine. The service checks what a request alone can
- * exceed, and the machine checks what depends on its state. Both refuse with `LIMIT`.
+ * exceed, and the machine checks what depends on its state.
  *
- * Every number that affects the result of applying a log is here, under the feature level that introduced it.
- * That includes the work budgets and their weights, which decide in which entry a claim is granted, and so
- * its token. Nodes of different versions apply the same log, so a released number never changes. A later
- * level adds a new key instead: see `Rules`.
+ * Each number is listed under the feature level that introduced it. That includes the work budgets and their
+ * weights, which decide in which entry a claim is granted, and so its token. Nodes of different versions
+ * apply the same log, so a released number never changes. A later level adds a new key instead: see `Rules`.
  */
 const LEVEL_1 = {
   /** Sizes of names, labels and data are measured in UTF-8. */
   nameBytesMax: 512,
   labelBytesMax: 256,
   dataBytesMax: 16 * 1024,
-  /** The memory for the data of all claims, and at level 1 also of stored results: see `heapBytesOf`. */
+  /**
+   * The memory for the data of all claims, and at feature level 1 also of stored results: see `heapBytesOf`.
+   */
   dataHeapBytesMax: 64 * 1024 * 1024,
   namesPerClaimMax: 64,
   priorityMax: 255,
@@ -28,10 +29,11 @@ const LEVEL_1 = {
   /** The longest duration of a cooldown, a suspension or a stored result. */
   nameAttributeMsMax: 31 * 24 * 60 * 60 * 1000,
   /**
-   * The limit on all cooldowns, suspensions and capacities together. At level 1, stored results count too.
+   * The limit on all cooldowns, suspensions and capacities together. At feature level 1, stored results count
+   * too.
    */
   nameAttributesMax: 1_000_000,
-  /** Below level 5, a search for a deadlock gives up after looking at this many claims. */
+  /** Below feature level 5, a search for a deadlock gives up after looking at this many claims. */
   deadlockSearchMax: 1_000,
   /**
    * The searches of one log entry may look at this many claims in total, which takes about 5 ms. After that,
@@ -39,11 +41,11 @@ const LEVEL_1 = {
    */
   deadlockLooksPerEntryMax: 20_000,
   deadlockSearchMin: 50,
-  /** The longest cycle that is found below level 5. */
+  /** The longest deadlock cycle that is found below feature level 5. */
   deadlockDepthMax: 200,
   /**
-   * A reentrant acquire finds no claim to hold again if both the name and the owner have more held claims
-   * than this.
+   * A reentrant acquire does not search for the owner's claim if both the name and the owner have more held
+   * claims than this.
    */
   reentrantSearchMax: 1_000,
   /** A reentrant acquire may look at this many claims even if the search budget of its entry is spent. */
@@ -58,7 +60,7 @@ const LEVEL_1 = {
   /** The most evictions that can be in progress at once. */
   evictionsMax: 1_024,
   interventionsMax: 256,
-  /** With 65,536 acquires waiting, one slot is still free for a release. */
+  /** A session can have 65,536 waiting acquires, and still have a slot for a release. */
   slotsPerSessionMax: 65_536 + 1,
   /** The limits on claims count both held and waiting claims. */
   claimsPerSessionMax: 131_072,
@@ -82,8 +84,8 @@ const LEVEL_1 = {
   nodeIdMax: 65_535,
   addressBytesMax: 300,
   /**
-   * Only this many of a session's slots store the message of a refusal. With a message in every slot, a
-   * session could take 100 MiB.
+   * Only slots numbered below this store the message of a refusal. With a message in every slot, a session
+   * could take 100 MiB.
    */
   slotsWithMessagesMax: 1_024,
   /** When a session's client reconnects, the permissions of this many claims are rechecked at once. */
@@ -101,8 +103,8 @@ const LEVEL_1 = {
   /** The work of a claim is multiplied by this if the claim may leave a cooldown. */
   cooldownWorkFactor: 2,
   /**
-   * The work of looking up one role of a client. Cache hits cost the same, because every node must spend the
-   * same amount.
+   * The work of looking up one role of a client. A cache hit costs as much as a miss, because every node must
+   * spend the same amount.
    */
   roleLookupWork: 1 / 4,
   /** The work of checking one name against one role. */
@@ -111,17 +113,14 @@ const LEVEL_1 = {
   recheckWork: 1 / 16,
   /** The work of skipping a claim in the grant queue that no longer waits. */
   skippingWork: 1 / 16,
-  /** In a search, looking at a claim costs one look per this many of its names. */
+  /** A search spends one unit of its budget per this many names of a claim that it looks at. */
   namesPerLook: 4,
   /** Each kind of work in the backlog gets at least this fraction of `workMax`. */
   workShareMin: 1 / 4,
 } as const
 
 const LEVEL_2 = {
-  /**
-   * The memory for stored results, unless an operator sets another quota. From this level on, results do not
-   * count toward the limits of level 1.
-   */
+  /** The memory for stored results, unless an operator sets another quota. */
   resultQuotaBytesDefault: 64 * 1024 * 1024,
   resultQuotaBytesMax: 4 * 1024 * 1024 * 1024,
   /**
@@ -148,13 +147,13 @@ const LEVEL_3 = {
   queueKeyBytesMax: 64,
   /** A lease id is a 64-bit integer in decimal. */
   leaseIdBytesMax: 20,
-  /** The longest TTL of a lease. Below level 4, it also applies to keys. */
+  /** The longest TTL of a lease. Below feature level 4, it also applies to keys. */
   keyTtlMsMax: 31 * 24 * 60 * 60 * 1000,
   /** An adapter session ends this long after its last request. */
   adapterTtlMs: 10_000,
   /**
-   * Adapter sessions are exempt from `sessionsMax` and from quotas, because keys cannot be released without
-   * them.
+   * The limit on adapter sessions. They are exempt from `sessionsMax` and quotas, because Redis and etcd
+   * clients need them to release keys.
    */
   adapterSessionsMax: 16_384,
   /** A swap treats a name with more claims than this as taken, even if all of them have ended. */
@@ -175,12 +174,9 @@ const LEVEL_5 = {
   cycleLooksMin: 64,
   cycleLooksFactor: 8,
   cycleLooksMax: 262_144,
-  /** Passing over a claim that leads to no other queue costs this fraction of a look. */
+  /** A deadlock search spends this fraction of a unit on a claim that leads to no other queue. */
   passingLooks: 1 / 8,
-  /**
-   * Once `Deadlocks.debt` reaches this, searches get only their first round. Each entry pays off
-   * `deadlockLooksPerEntryMax`.
-   */
+  /** Once `Deadlocks.debt` reaches this, searches get only their first round. */
   cycleDebtMax: 262_144,
   /** The work that is charged for a deadlock search that is postponed after its first round. */
   postponedSearchWork: 16,
@@ -208,7 +204,7 @@ const LEVEL_8 = {
   /** A schedule keeps a history of this many runs. */
   runsKeptMax: 20,
   runMessageLengthMax: 200,
-  /** How long a run stays reserved for the host that was told to ask again. */
+  /** How long a scheduled run stays reserved for the host that has received `askAgain`. */
   reservationMs: 2_000,
   /** The most sessions in one `setDeadlines` command. */
   deadlinesMax: 2_000,
@@ -227,7 +223,7 @@ const LEVEL_8 = {
    */
   largeUserShare: 1 / 2,
   sparedShare: 1 / 10,
-  /** The most keys that one command forgets. A long key counts as several: see `workOfName`. */
+  /** The most keys in one `forgetResults` command. A long key counts as several: see `workOfName`. */
   forgottenKeysMax: 256,
 } as const
 

@@ -12,7 +12,7 @@ export type PolicyVerb = (typeof POLICY_VERBS)[number]
 
 /** The built-in role that allows everything. */
 export const ADMIN_ROLE = 'admin'
-/** The built-in role of nodes, which rejoin the cluster as clients of the other nodes. */
+/** The built-in role of nodes, which need it to call the other nodes when they rejoin the cluster. */
 export const NODE_ROLE = 'node'
 
 const TOKEN_ID_LENGTH = 12

@@ -184,7 +184,7 @@ const QUOTED_CHARACTERS = 32
 
 /**
  * Quotes a text for a stored message, omitting the middle of a long text without splitting a surrogate pair.
- * A regular expression would take 10 µs, and one entry may quote thousands of names.
+ * It avoids regular expressions, which are too slow for an entry that quotes thousands of names.
  */
 export function quoted(text: string): string {
   const unitsAt = (at: number): number => ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)

@@ -9,7 +9,7 @@ const SEED = 0x6c6f636b
  */
 export function hashRequest(request: Request): number {
   if (request.op === 'cancel' || request.op === 'unknownRequest') return 0
-  // `dropsResult` is left out, because each node sets it by itself, so two copies of a request may differ in
+  // `dropsResult` is left out, because the proposing node sets it, so two copies of a request may differ in
   // it.
   const sent = 'dropsResult' in request && request.dropsResult ? { ...request, dropsResult: false } : request
   return hashCommand(SEED, sent) || 1

@@ -19,8 +19,8 @@ export function validateSwap({ steps }: Swap): Refused | undefined {
 }
 
 /**
- * Refuses a long key TTL unless the feature level allows it. The refusal is the same as on older nodes, which
- * do not know the rule.
+ * Refuses a long key TTL unless the feature level allows it. The refusal must equal the one that older nodes
+ * give when they validate the field.
  */
 export function checkKeyTtls(
   rules: { readonly allowsLongKeyTtls: boolean },

@@ -34,8 +34,8 @@ export interface CycleQuery {
 export function findCycle(query: CycleQuery): CycleEdge[] | undefined {
   const search = new CycleSearch(query)
   let edge = search.run()
-  // Any holder of a semaphore can make room, so a cycle through a semaphore counts only if all its waiters
-  // are stuck.
+  // Any holder of a semaphore can make room, so a cycle through one is a deadlock only if all waiters in the
+  // cycle are stuck.
   if (edge?.hasPassedSemaphore)
     edge = new CycleSearch(
       query,
@@ -48,8 +48,8 @@ export function findCycle(query: CycleQuery): CycleEdge[] | undefined {
 }
 
 /**
- * How far the search has got in one queue. Readers wait for fewer claims than others do, so they have their
- * own cursor.
+ * How far the search has got in one queue. Readers wait for fewer claims than other waiters do, so they have
+ * their own cursor.
  */
 interface QueueVisit {
   hasSeenHolders: boolean
@@ -85,7 +85,9 @@ class CycleSearch {
     return this.#closing
   }
 
-  /** Charges the budget for one look. Returns false if the budget is spent, or a cycle is certain. */
+  /**
+   * Charges the budget for looking at a claim. Returns false if the budget is spent, or a cycle is certain.
+   */
   #look(cost = 1): boolean {
     const { looks } = this.#query
     looks.spend(cost)
@@ -121,7 +123,7 @@ class CycleSearch {
   }
 
   /**
-   * Visits the waiters ahead of a reader. Among those that wait only here, it is enough to follow the last
+   * Visits the waiters ahead of a reader. Of those that wait only in this queue, it follows just the last
    * writer, which waits for everything ahead of it.
    */
   #visitBeforeReader({ claim }: QueuePlace, visit: QueueVisit): void {
@@ -139,8 +141,8 @@ class CycleSearch {
   }
 
   /**
-   * False for a waiter that waits only in this queue, as most do. The claims that it waits for are visited
-   * anyway.
+   * True if the waiter is the origin, or may lead into another queue. Other waiters need not be followed,
+   * because the claims that they wait for are visited anyway.
    */
   #leadsElsewhere(waiter: Claim): boolean {
     return (

@@ -79,8 +79,8 @@ export class Deadlocks {
   }
 
   /**
-   * Searches backwards and forwards in turns, with growing budgets, because either direction may be long. The
-   * first round adds no debt.
+   * Searches backwards and forwards in turns, with growing budgets, because either direction may be long.
+   * Only rounds after the first add to `debt`.
    */
   #search(origin: Claim, mayBlockOwnTask: boolean): CycleEdge[] | 'postponed' | undefined {
     const state = this.#state

@@ -4,9 +4,8 @@ import { type Claim, isBefore, type Queue, type QueuePlace, type Task } from '..
 import { isAlone, isSameTask, taskOf } from './wait-for.js'
 
 /**
- * Searches backwards, through the claims that may wait for the task of `origin`. Returns false if none
- * belongs to that task, which rules out a cycle, and true if the budget runs out. For most tasks, there are
- * few such claims.
+ * True if a cycle through the task of `origin` is possible, or the budget runs out. It searches backwards
+ * through the claims that may wait for that task, which are usually few.
  */
 export function mayWaitForItself(origin: Claim, looks: Budget): boolean {
   const tasks = new Set([taskOf(origin)])

@@ -3,7 +3,7 @@ import { quoted, refuse } from '../commands/refusals.js'
 import type { Claim } from '../names/queues.js'
 import { isSameTask, type SearchedState, type WaitForEdge } from './wait-for.js'
 
-/** The message names only this many steps of the cycle, because it is stored in the request's slot. */
+/** The message names only this many steps of the cycle, to limit the memory of the slot that stores it. */
 const STEPS_NAMED = 4
 
 /** Builds the `DEADLOCK` refusal. Its message shows as much of the cycle as the claim's client may see. */
@@ -23,8 +23,8 @@ export function deadlockRefusal(
   const { name, blocker } = path.at(-1)!
   const released = isShown(name) ? quoted(name) : 'what this owner holds'
   const remedy = blocker.token === undefined ? 'Wait for one claim at a time' : `Release ${released} first`
-  // `join` copies its parts. A template string would refer to them, and a slice of a name keeps the whole
-  // name in memory.
+  // `join` copies its parts. A template string could refer to a slice of a name, and so keep the whole name
+  // in memory.
   const message = [`this claim would wait for ${steps.join(', which waits for ')}`, remedy].join('. ')
   return refuse('DEADLOCK', message)
 }

@@ -65,7 +65,10 @@ export function stuckPlaces(
  */
 class LastingHolders {
   readonly #queue: Queue
-  /** The last two holders. Two are enough to decide, because an upgrade ignores only one. */
+  /**
+   * The last two holders. They suffice to decide whether a waiter is blocked, because an upgrade ignores only
+   * its own shared claim.
+   */
   readonly #lastTwo: Claim[] = []
   #permits = 0
 

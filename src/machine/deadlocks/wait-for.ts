@@ -64,8 +64,8 @@ export function areReaders(a: Claim, b: Claim): boolean {
 }
 
 /**
- * True if the waiter needs more permits than a resize has left. It blocks nobody, because it is refused when
- * it reaches the front.
+ * True if the waiter needs more permits than its resized semaphore has. It blocks nobody, because it is
+ * refused when it reaches the front.
  */
 export function isTooLarge({ queue, claim: { mode } }: QueuePlace): boolean {
   return mode.kind === 'permits' && mode.permits > capacityOf(queue, mode)

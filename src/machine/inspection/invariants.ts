@@ -74,8 +74,8 @@ function checkQueue(machine: Machine, queue: Queue): void {
 }
 
 /**
- * Treats all `once` work as one use, because waiters with different fingerprints may queue behind a claim
- * with an empty one.
+ * Treats all `once` work as one use. An empty fingerprint matches any other, so one queue may mix
+ * fingerprints.
  */
 function kindOfUse({ rules }: Machine, claim: Claim, queue: Queue): string {
   return rules.recordsWork && claim.options.fingerprint !== undefined ? 'work' : useOf(claim, queue)
@@ -266,8 +266,8 @@ function checkSession(machine: Machine, session: Session): void {
 }
 
 /**
- * `checkSession` has shown that each claim of a session exists. So equal counts prove that every claim is in
- * its session.
+ * Equal counts prove that every claim is in its session, because `checkSession` has shown that each claim of
+ * a session exists.
  */
 function checkOwnership({ sessions, claims: { size } }: Machine): void {
   let known = 0
@@ -380,7 +380,10 @@ function checkHeldBytes({ claims, sessions, nameAttributes, schedules, heldBytes
   })
 }
 
-/** The earlier checks have found all expected deadlines. So equal counts prove that there are no others. */
+/**
+ * Equal counts prove that there is no stray deadline, because the earlier checks have found all expected
+ * ones.
+ */
 function checkDeadlines(machine: Machine): void {
   let limitedWaits = 0
   for (const claim of machine.claims.values()) if (claim.waitLimit !== undefined) limitedWaits++

@@ -42,8 +42,9 @@ export class Reasons {
   }
 
   /**
-   * Explains why the first waiter on the name waits, or the first waiter of `asker` if given. If `asker` has
-   * none, explains why a new exclusive claim would wait. Returns undefined if only the backlog is in the way.
+   * Explains why the name's first waiter waits. With `asker`, it explains that session's first waiter or, if
+   * there is none, why a new exclusive claim would wait. Returns undefined if nothing but the backlog is in
+   * the way.
    */
   waitIn(name: string, asker?: SessionId): ExplainedWait | undefined {
     const queue = this.#lifecycle.claims.queues.get(name)
@@ -67,8 +68,8 @@ export class Reasons {
   }
 
   /**
-   * Returns the name if its outcome is unknown. For a mark `KEY#running`, returns KEY if that is unknown and
-   * appears in no listing itself.
+   * Returns the `once` key with an unknown outcome that this name stands for: the name itself, or KEY for
+   * `KEY#running` if KEY has no queue and so appears in no listing.
    */
   unknownKeyIn(name: string): string | undefined {
     if (this.isUnknown(name)) return name
@@ -114,8 +115,8 @@ export class Reasons {
 
   /**
    * Returns the session's own hold if it blocks the claim, even indirectly: a reader that locks again waits
-   * behind a writer, which waits for that reader. Holds of a semaphore do not count, because tasks take turns
-   * with its permits.
+   * behind a writer, which waits for that reader. Permits do not count, because a session's tasks normally
+   * take turns with them.
    */
   #ownHold(queue: Queue, claim: Claim | undefined, session: SessionId): Claim | undefined {
     const own = this.#firstOf(queue.granted, session, claim?.options.upgradeToken)

@@ -23,7 +23,7 @@ type State = Readonly<
   >
 >
 
-/** Skipping this many leftovers takes as long as skipping a hidden name. */
+/** Skipping this many leftovers takes as long as skipping one name that the client may not read. */
 const LEFTOVERS_PER_NAME = 32
 
 export interface ClaimView extends ClaimValues, SessionLifetime {
@@ -186,8 +186,8 @@ export interface NamesPage extends ViewPage<NameView> {
 }
 
 /**
- * Returns a page of names. The page ends early after skipping `LIMITS.namesSkippedMax` hidden names, because
- * a client may have thousands of rules with hidden names between them.
+ * Returns a page of names. To bound its time, the page ends early after skipping `LIMITS.namesSkippedMax`
+ * names that the client may not see.
  */
 export function viewNames(state: State, query: NamesQuery): NamesPage {
   const { queues } = state.claims
@@ -213,9 +213,8 @@ export function viewNames(state: State, query: NamesQuery): NamesPage {
 }
 
 /**
- * Returns a page of the live sessions, except those of single keys. A million sessions may have just expired,
- * so the page ends early after skipping `LIMITS.sessionsSkippedMax` of them. Returns undefined if that leaves
- * it empty.
+ * Returns a page of the live sessions, except those with the use `key`. The page ends early after skipping
+ * `LIMITS.sessionsSkippedMax` sessions that are over, and is undefined if that leaves it empty.
  */
 export function viewSessions(
   state: State,

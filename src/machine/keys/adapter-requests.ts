@@ -1,7 +1,7 @@
 /**
- * The requests of adapter sessions. A node uses these on behalf of Redis and etcd clients, which have no
- * session and do not number their requests. Each key that they create belongs to a lease, or to a session of
- * its own.
+ * Performs the requests of adapter sessions. A node opens these sessions on behalf of Redis and etcd clients,
+ * which do not number their requests. Each key that such a client creates belongs to a lease, or gets a
+ * session of its own.
  */
 
 import { clearNames } from '../backlog/leftovers.js'
@@ -38,7 +38,7 @@ export class AdapterRequests {
     return request.op === 'swap' ? this.#swap(adapter, request) : this.#grantLease(adapter, request)
   }
 
-  /** The lease gets the secret key of the adapter session, which no client knows. */
+  /** The lease shares the adapter session's secret key, which no client knows. */
   #grantLease({ key, principal }: Session, { lease, ttlMs, label }: GrantLease): CommandReply {
     const { sessions, access, at, rules } = this.#lifecycle
     const known = sessions.withLease(lease)
@@ -140,8 +140,8 @@ export class AdapterRequests {
   }
 
   /**
-   * Returns the lease or a new session for a key. A lease takes on the roles of this request, which are
-   * checked again before a waiting key is granted.
+   * Returns the session that will hold a key: its lease, or a new session. A lease takes on the roles of this
+   * request, because permissions are checked again before a waiting key is granted.
    */
   #sessionFor({ principal }: Session, { step, old, lease }: PlannedWrite, label: string): Session {
     const { sessions, at } = this.#lifecycle

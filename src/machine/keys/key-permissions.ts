@@ -16,8 +16,8 @@ interface GuardedKeys {
 type NamedKey = Pick<KeyStep, 'name' | 'key'>
 
 /**
- * Refuses to show a key unless the client may read, acquire or release it. A client that may acquire a name
- * would find out anyway whether it is free.
+ * Refuses to show a key unless the client may read, acquire or release it. The permission to acquire
+ * suffices, because an acquire also reveals whether the name is free.
  */
 export function denialOfKey(state: GuardedKeys, principal: Principal, id: NamedKey): Refused | undefined {
   const { rules } = state.access

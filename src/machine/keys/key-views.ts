@@ -1,6 +1,6 @@
 /**
- * Keys as swaps compare them and reads show them. A raw key can be created only on a free name. A queue key
- * waits among the other claims on its name. Leftovers are ignored.
+ * The state of Redis and etcd keys, without leftovers. A raw key takes a whole name, which must be free. A
+ * queue key waits among the other claims on its name.
  */
 
 import { isDue } from '../backlog/leftovers.js'
@@ -92,8 +92,8 @@ export class KeyViews {
   }
 
   /**
-   * True if `isVisible` accepts a live key from `LeasedKeys.below`. Also true if the search gives up after
-   * too many other keys.
+   * True if `isVisible` accepts one of the live keys that `LeasedKeys.below` yields. Also true if the search
+   * gives up after `PASSED_MAX` keys.
    */
   hasLeasedKeyBelow(name: string, rest: string, isVisible: (name: string, key: string) => boolean): boolean {
     let passed = 0
@@ -115,7 +115,7 @@ export class KeyViews {
 
   /**
    * True if the name has no live holder or waiter, and no cooldown, suspension or stored result. A name with
-   * many leftovers is not free until most are removed.
+   * very many leftovers counts as taken.
    */
   #isFree(queue: Queue | undefined): boolean {
     if (queue === undefined) return true
@@ -153,8 +153,8 @@ export class KeyViews {
 }
 
 /**
- * Returns the newest key created at or before `revision`. It searches from both ends, because a waiter asks
- * for its predecessor when it is last, and again when it is nearly first.
+ * Returns the newest key created at or before `revision`. It searches from both ends, because an etcd client
+ * looks up its predecessor when it joins the queue, and again near the front.
  */
 function newestUpTo(keys: LinkedClaims | undefined, revision: number): QueuePlace | undefined {
   const isWithin = ({ claim }: QueuePlace): boolean => claim.keyed!.createRevision <= revision

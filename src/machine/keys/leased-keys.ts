@@ -44,8 +44,8 @@ export class LeasedKeys {
 }
 
 /**
- * Names contain no control characters, so this sorts the queue keys of a name first, then its raw key, and
- * then longer names.
+ * Returns a key's index entry. A line break sorts before any character of a name, so a name's queue keys come
+ * first, then its raw key, and then longer names.
  */
 function entryOf({ names, keyed, id }: Claim): string {
   return `${names[0]}\n${keyed!.key === '' ? RAW : QUEUED}${id}`

@@ -76,8 +76,8 @@ function planWrite(
 }
 
 /**
- * Checks the permissions for writing another user's key. Taking it over with its value also needs `read`,
- * because users can see the values of their own keys.
+ * Checks the permissions for writing another user's key. Taking it over and keeping its value also needs
+ * `read`, because the new owner could see that value.
  */
 function denialOfForce(
   { access: { rules }, rules: { takeoverNeedsRead } }: ClaimLifecycle,

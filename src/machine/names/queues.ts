@@ -26,8 +26,8 @@ export interface Claim extends Bookkeeping {
   readonly id: ClaimId
   readonly session: SessionId
   /**
-   * The slot and seq of the acquire that made the claim, which stays the slot's newest request while the
-   * claim waits. Both are 0 for a key.
+   * The slot and seq of the acquire that made the claim. That acquire stays the slot's newest request while
+   * the claim waits. Both are 0 for a Redis or etcd key.
    */
   readonly slot: number
   readonly seq: number
@@ -36,7 +36,7 @@ export interface Claim extends Bookkeeping {
   readonly label: string
   readonly options: AcquireOptions
   data: string
-  /** Set if the claim is a key, which a swap has created. */
+  /** Set if the claim is a Redis or etcd key. */
   keyed: KeyFields | undefined
   /** Set if the claim is for `once` work whose outcome the machine records. */
   readonly work: WorkRun | undefined
@@ -107,8 +107,8 @@ export interface QueuePlace {
 
 /**
  * A list of waiters gets an index of its ranks when it grows to this length, and drops it at
- * `UNINDEXED_LENGTH`. Short lists have none, because an index takes at least 600 bytes that no estimate
- * counts.
+ * `UNINDEXED_LENGTH`. Short lists have none, because an index takes at least 600 bytes that `heldBytes` does
+ * not count.
  */
 const INDEXED_LENGTH = 16
 const UNINDEXED_LENGTH = 8
@@ -193,8 +193,8 @@ export function* claimsFrom(first: QueuePlace | undefined): Generator<Claim, voi
 }
 
 /**
- * Orders waiters by rank, and then by arrival. The order is the same in all queues, so claims on several
- * names cannot block each other.
+ * Orders waiters by rank, and then by arrival. The order is the same in all queues, so two waiters on several
+ * names never wait for each other.
  */
 export function isBefore(a: Claim, b: Claim): boolean {
   return a.rank === b.rank ? a.id < b.id : a.rank > b.rank

@@ -2,10 +2,7 @@ import type { Deadline } from '../deadlines.js'
 import type { Bookkeeping, DirtyLink } from '../records/dirty-records.js'
 import type { StoredResultRecord } from '../records/generated.js'
 
-/**
- * A stored result. There may be millions, and each field takes 8 bytes, or 24 with a large number. To save
- * memory, a result serves as its own `Deadline`.
- */
+/** A stored result. There may be millions, so to save memory each serves as its own `Deadline`. */
 export class ResultAttribute implements StoredResultRecord, Deadline, Bookkeeping {
   readonly id: number
   readonly token: number

@@ -14,7 +14,7 @@ import { limitReached, type Refused } from '../commands/refusals.js'
 import { BYTES, heapBytesOf, quotaBytesOf } from '../held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 
-/** The cluster-wide limits that results share with claims and cooldowns at level 1. */
+/** The cluster-wide limits that results share with claims and cooldowns at feature level 1. */
 interface SharedLimits {
   checkData(data: string): Refused | undefined
   checkAttributes(): Refused | undefined
@@ -76,8 +76,8 @@ export class ResultQuota {
   }
 
   /**
-   * The bytes of results and reservations. They exceed the quota only if it was lowered, or was not enforced
-   * yet.
+   * The bytes of results and reservations. They exceed the quota only if it was lowered, or if they date from
+   * feature level 1.
    */
   get usedBytes(): number {
     return this.#state.nameAttributes.resultQuotaBytes + this.#state.claims.reservedResultBytes
@@ -107,7 +107,10 @@ export class ResultQuota {
     )
   }
 
-  /** Returns the result if it fits, and otherwise the marker. Room for the marker must already be counted. */
+  /**
+   * Returns the result if it fits, and otherwise the marker `(done)`. Room for the marker must already be
+   * counted.
+   */
   fit(result: string, user: Principal): string {
     const moreBytes = bytesBeyondMarker(result)
     return moreBytes === 0 || this.hasRoomFor(moreBytes, user) ? result : MARKERS.done

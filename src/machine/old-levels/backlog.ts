@@ -1,7 +1,6 @@
 /**
  * The backlog of feature level 1, which old logs and clusters with an old member need. It must never change.
- * Work is done in order of arrival, and also uses the budget of the commands. Leftovers count until they are
- * removed.
+ * Work is done in order of arrival, and views and limits count leftovers until they are removed.
  */
 
 import { Backlog } from '../backlog/backlog.js'
@@ -59,8 +58,8 @@ export const LEFTOVERS: LeftoverRules = {
 }
 
 /**
- * At level 1, the result quota is counted but not enforced. Results share the limits of claims and cooldowns,
- * so a release with a result can be refused.
+ * At feature level 1, the result quota is not enforced. Results share the limits of claims and cooldowns
+ * instead, so a release with a result can be refused.
  */
 export const SHARED_ROOM: ResultRoom = {
   checkClaim: () => undefined,

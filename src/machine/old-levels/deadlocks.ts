@@ -35,8 +35,8 @@ export function check(claim: Claim, lifecycle: SearchedState): Refused | undefin
 type Path = readonly WaitForEdge[] | undefined
 
 /**
- * The path of a claim that is in a cycle without the origin. Such a cycle passes through a semaphore. Other
- * holders of the semaphore may still release, but the claims in the cycle will not.
+ * The path of a claim that is stuck in a cycle that does not include the origin. Such a cycle passes through
+ * a semaphore, and its claims count as never releasing.
  */
 const OTHER_CYCLE: Path = []
 
@@ -59,8 +59,8 @@ class Search {
   }
 
   /**
-   * Starts from every waiter of the origin's task, because an origin with a priority may have overtaken
-   * claims that its own task waits for.
+   * Searches from every waiter of the origin's task, because a high-priority origin may have overtaken claims
+   * that its own task waits for.
    */
   find(): Path {
     const path = this.#firstPath(waitsOf(this.#origin), (claim) => {
@@ -82,7 +82,7 @@ class Search {
   }
 
   #pathInQueue(queue: Queue, waiter: Claim, depth: number): Path {
-    // A name without a blocker is charged only a fraction of a look, so it needs a fast path.
+    // A name with nobody ahead of the waiter costs little of the budget, so it must also take little time.
     if (queue.granted.first === undefined && queue.waiting.first?.claim === waiter) return undefined
     const { mode } = waiter
     return mode.kind === 'permits'
@@ -109,8 +109,8 @@ class Search {
   }
 
   /**
-   * Any holder of a semaphore can make room by releasing. So there is a deadlock only if the stuck claims
-   * ahead of the waiter take too many permits.
+   * Any holder of a semaphore can make room by releasing, so there is a deadlock only if the stuck claims
+   * ahead of the waiter leave too few permits for it.
    */
   #pathThroughPermits(queue: Queue, waiter: Claim, mode: PermitsMode, depth: number): Path {
     let found: Path

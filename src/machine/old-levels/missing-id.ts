@@ -1,6 +1,6 @@
 /**
- * The patterns by which level 7 detects a key without an id. They also refuse some real ids, and miss
- * `undefined` inside a key.
+ * The patterns by which feature level 7 detects a `once` key without an id. They also match some real ids,
+ * and miss `undefined` inside a key.
  */
 import { RETAKE_PRIORITY } from '../once/released-keys.js'
 

@@ -1,10 +1,10 @@
 /**
- * At level 8, hosts of release 0.10.0 can share a schedule with newer hosts, although they know nothing of
- * schedules. An old host runs each cron time as the `once` key `NAME@TIME`, and announces with
- * `NAME@TIME#due` that it waits for that time.
+ * At feature level 8, hosts of release 0.10.0 can share a schedule with newer hosts, although they know
+ * nothing of schedules. An old host runs each cron time as the `once` key `NAME@TIME`, and announces with
+ * `NAME@TIME#due` that it waits for that time. Whichever host takes a time first keeps the others out.
  *
- * Whichever side takes a time first keeps the other out. Old hosts with a period or their own scheduler need
- * nothing here: a run leaves the cooldown that they expect, and their cooldown counts as a holder.
+ * Old hosts without a cron expression need nothing here, because cooldowns already keep them and the newer
+ * hosts apart.
  */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { StoredResultReply } from '../commands/command.js'
@@ -30,8 +30,8 @@ export const OLD_HOSTS: OldHostRules = {
 }
 
 /**
- * Skips each pending time that an old host holds or has taken, and frees the held keys. It runs just before
- * level 9, where these keys keep nobody out.
+ * Skips each pending time that an old host holds or has taken, and frees the keys that `holdBack` has
+ * blocked. It runs just before feature level 9, which ends the sharing.
  */
 function retire(context: ScheduleContext): void {
   const concerned = [...context.schedules.values()].filter(
@@ -110,7 +110,8 @@ function resultOf({ outcome, reason, token, endMs }: EndedRun): StoredResultRepl
 }
 
 /**
- * Puts the key in cooldown if a new host runs its time, or is about to. Call this before a `once` acquire.
+ * Keeps old hosts from a `NAME@TIME` key with a cooldown, if a new host is running that time or is about to.
+ * Call this before a `once` acquire.
  */
 function holdBack(context: ScheduleContext, key: string): void {
   const schedule = scheduleOfKey(context.schedules, key)

@@ -1,6 +1,6 @@
 /**
- * Looks up what is known of the work for a key. Every lookup goes through this file, which also reads the
- * names that release 0.9.0 stored next to the key.
+ * Looks up the recorded outcome of a `once` key. The lookup also reads the extra names in which release 0.9.0
+ * stored outcomes.
  */
 import { MARKERS } from '../../protocol/schema/work-keys.js'
 import type { WorkRules } from '../claims/grant-rule.js'

@@ -152,8 +152,8 @@ function checkWaiters(queue: Queue | undefined): Refused | undefined {
 }
 
 /**
- * Returns the principal for the user of a record. A record stores only the user's name, so the roles of the
- * credential are known only if that user made the request.
+ * Returns the principal for the user of a record. Records store only the user's name, so a credential's roles
+ * are included only if this session belongs to that user.
  */
 function principalOf(user: string, { principal }: Session): Principal {
   return principal.name === user ? principal : { name: user, roles: [] }

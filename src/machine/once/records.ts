@@ -63,8 +63,8 @@ export function keepResult(lifecycle: RecordState, claim: Claim, result: string,
 }
 
 /**
- * Returns the result, or the marker if the proposing node was short of memory. A short result is kept,
- * because it takes no more room than the marker.
+ * Returns the result, or the marker `(done)` if the proposing node was short of memory. A short result is
+ * kept, because it takes no more room than the marker.
  */
 export function unlessDropped({ rules }: RecordState, result: string, dropsResult = false): string {
   return dropsResult && rules.sharesResultRoom && bytesBeyondMarker(result) > 0 ? MARKERS.done : result

@@ -17,7 +17,10 @@ import type { StoredResultRecord } from '../records/generated.js'
 /** The fingerprint of settlements, which distinguishes them from users' keys with similar names. */
 const SETTLEMENT_FINGERPRINT = '(settlement)'
 const ABOUT = new RegExp(`${KEY_SUFFIXES.about}\\d+-[^#]*$`)
-/** A host that has lost its key during the work takes it again with this priority, to store its result. */
+/**
+ * A host of release 0.9.0 that has lost its key during the work acquires it again with this priority, to
+ * store its result.
+ */
 export const RETAKE_PRIORITY = 255
 
 export interface KeyNames {
@@ -33,8 +36,8 @@ export function markOf({ claims, at }: KeyNames, key: string): Queue | undefined
 }
 
 /**
- * True if a client tries to take the mark of a key that it has lost. The client may not know of the loss yet,
- * and would begin the work.
+ * True if a client tries to acquire `KEY#running` although it has lost KEY. If it does not know of the loss
+ * yet, a grant would make it begin the work.
  */
 export function isLateMark({ claims }: KeyNames, session: SessionId, { names, options }: Acquire): boolean {
   const mark = names[0]!

@@ -11,8 +11,8 @@ import { storedAnswer } from './records.js'
 import { isLateMark } from './released-keys.js'
 
 /**
- * Returns the reply to an acquire if the record of its key decides it. Such an acquire makes no claim, so
- * limits do not apply.
+ * Returns the reply to an acquire if the record of its `once` key decides it. Such an acquire makes no claim,
+ * so limits do not apply.
  */
 export function replyByRecord(
   lifecycle: ClaimLifecycle,

@@ -1,7 +1,7 @@
 /**
- * Tracks the records that have changed since the last checkpoint. A checkpoint captures one moment, although
- * it is written in slices: an object that is about to change before its turn is copied first. So a checkpoint
- * costs only as much as has changed, and an object that came and went in between costs nothing.
+ * Tracks the records that have changed since the last checkpoint, so that the next one writes only those. A
+ * checkpoint captures one moment, although it is written in slices: an object that is about to change before
+ * it has been written is copied first.
  */
 import { assert } from '../../../raft/assert.js'
 
@@ -139,7 +139,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
 function unlink(link: DirtyLink): void {
   link.previous.next = link.next
   link.next.previous = link.previous
-  // Otherwise a dead link in the old generation would keep a chain of its neighbours alive.
+  // Point the link at itself, or a dead link in V8's old generation would keep its former neighbours alive.
   link.previous = link
   link.next = link
 }

@@ -1,9 +1,8 @@
 import type { MachineRecord } from './generated.js'
 
 /**
- * What happens to each kind of record when a backup is restored. Everything is kept unless it belongs to a
- * session or describes the nodes of the old cluster. An `ended` record is dropped too, but leaves the
- * cooldowns of a lost holder. For `adapted`, see `restoredSchedule`.
+ * What happens to each kind of record when a backup is restored. `ended` records are dropped, but their
+ * holders count as lost, so their cooldowns begin. For `adapted`, see `restoredSchedule`.
  */
 export const AFTER_RESTORE: Readonly<
   Record<MachineRecord['kind'], 'kept' | 'adapted' | 'ended' | 'dropped' | 'derived'>
@@ -25,7 +24,10 @@ export const AFTER_RESTORE: Readonly<
   disks: 'dropped',
 }
 
-/** Returns false for an unknown kind, so that the record is read and the restore fails. */
+/**
+ * True if a restore need not read this record. False for an unknown kind, so that reading it makes the
+ * restore fail.
+ */
 export function isDroppedByRestore(key: string): boolean {
   return AFTER_RESTORE[key.split('/', 1)[0] as MachineRecord['kind']] === 'dropped'
 }

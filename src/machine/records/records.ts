@@ -49,8 +49,8 @@ export const RECORD_FORMAT = 1
 export const SUMMARY_KEY = 'summary'
 
 /**
- * The cache of refusals is emptied at this size, far above the number of constant refusals. Each slot could
- * add an entry, and a large Map is rehashed in one step.
+ * The cache of refusals is emptied at this size, because every slot could add an entry, and rehashing a large
+ * Map blocks the event loop.
  */
 export const SHARED_REFUSALS_MAX = 4_096
 

@@ -1,4 +1,6 @@
-/** Performs the steps of schedules: times become due, and pending runs are skipped, held up or reserved. */
+/**
+ * Advances schedules: cron times become due, and pending runs are skipped, delayed, or reserved for a host.
+ */
 import { clearNames } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { AdvanceSchedules, ReportedReply, RunReason, ScheduleAdvance } from '../commands/command.js'
@@ -79,8 +81,8 @@ function takeSteps(lifecycle: ClaimLifecycle, schedule: ScheduleEntry): void {
 }
 
 /**
- * Makes the proposed time pending, or skips it. `lastDueMs` never decreases, so no time becomes due twice,
- * whatever a leader proposes.
+ * Makes the proposed cron time pending, or skips it. Times up to `lastDueMs` are ignored, so none becomes due
+ * twice, whatever a leader proposes.
  */
 function makeDue(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, advance: ScheduleAdvance): void {
   const { dueMs, firstMissedMs, lastMissedMs } = advance
@@ -135,15 +137,15 @@ function makePending(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, run: Pe
 
 /**
  * Returns the cluster time until which a due time waits for the run in progress, or 0 if it does not wait.
- * After an outage, that run may have ended long ago. Within twice its TTL, its host either reports the end or
+ * After an outage, that run may have ended unreported. Within two TTLs, its host either reports the end or
  * loses its session.
  */
 function endOfWaitForRun(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, dueMs: number): number {
   const { rules, claims, sessions, at } = lifecycle
   if (!rules.lateTimeAwaitsRun || !isRunning(schedule) || schedule.queues) return 0
   const { start, claim } = schedule.begun!
-  // Cluster time stands still during an outage, so this difference is the outage's length. Even a punctual
-  // time may come before the host has reconnected.
+  // Cluster time stands still during an outage, so this difference is the outage's length. After an outage,
+  // even a time that is not late may come before the host has reconnected.
   const outageMs = msSince(start, nowOf(lifecycle)) - (at - start.at)
   if (!isLate(lifecycle, dueMs) && outageMs <= LIMITS.punctualMsMax) return 0
   return at + 2 * sessions.get(claims.get(claim)!.session)!.ttlMs
@@ -187,8 +189,9 @@ function takeHostStep(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, step: 
 }
 
 /**
- * Records the pending run's new obstacle. Time spent held up does not count toward `LIMITS.runLateMsMax`. A
- * run that an old host has held up keeps waiting for the lock, because that host may die before it runs.
+ * Records the pending run's new obstacle. Time spent held up does not count toward `LIMITS.runLateMsMax`.
+ * Once a host of release 0.10.0 has held up a run, later obstacles do not skip it, because that host may die
+ * without running it.
  */
 function holdUp(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, obstacle: RunReason): void {
   const { wallMs, at } = nowOf(lifecycle)

@@ -6,8 +6,8 @@ import { checkRecord, checkTransition } from './invariants.js'
 import { isReplaced, isRunning, type ScheduleChanges, type ScheduleEntry, timeKeyOf } from './schedules.js'
 
 /**
- * The reasons for skipping that leave no run owed: the policy or an operator intended the skip, or another
- * host took the run.
+ * The reasons for a skip that do not make the schedule overdue: the policy or an operator intended it, or
+ * another host took the run.
  */
 const INTENDED: ReadonlySet<RunReason> = new Set(['suspended', 'running', 'atLeast', 'oldHost'])
 
@@ -98,8 +98,8 @@ export function isLate(context: ScheduleContext, dueMs: number): boolean {
 }
 
 /**
- * Adds a skipped time to the history, merging it into the last line if possible. Otherwise a long pause would
- * push the real runs out.
+ * Adds a skipped time to the history, merging it into the last line if possible, so that a long pause does
+ * not displace the real runs.
  */
 function withSkipped(
   { rules }: ScheduleContext,
@@ -141,8 +141,8 @@ function followsOutage(
 }
 
 /**
- * Returns a cluster time by which the offers of dead hosts have expired. Such offers outlast an outage, and a
- * report that is sent to one would be lost.
+ * Returns a cluster time by which the offers of dead hosts have expired. After an outage, an earlier report
+ * could go to a dead host and be lost.
  */
 function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): number {
   let ttlMs = 0
@@ -153,8 +153,8 @@ function afterDeadOffers(context: ScheduleContext, { offers }: ScheduleEntry): n
 }
 
 /**
- * Records that a run, pending or not, will not begin. If its times were replaced by others, they are dropped
- * without a report.
+ * Records that a run will not begin. If the hosts have switched to other cron expressions, the run's own are
+ * removed, and nothing is reported.
  * @param firstDueMs is given if the history line also covers earlier times
  */
 export function skip(

@@ -23,19 +23,20 @@ export interface ScheduleRules {
   /** The leader can give a pending time to a new cron expression that also matches it. */
   readonly newExpressionTakesTime: boolean
   /**
-   * A pending time whose expression was replaced still counts as replaced while the schedule has no hosts.
+   * A pending time whose cron expression the hosts have replaced stays obsolete even while the schedule has
+   * no hosts.
    */
   readonly remembersReplacedTime: boolean
   /** An offer with a shorter period shortens the current period. */
   readonly shorterPeriodAppliesAtOnce: boolean
   /**
-   * The leader logs an error bound with its wall-clock time, so that correcting a slow clock starts no run
-   * early.
+   * The leader logs an error bound with its wall-clock time, so that correcting a slow clock does not start a
+   * run early.
    */
   readonly keepsClockDoubt: boolean
   /** Consecutive times that are skipped for the same reason share one line in the history. */
   readonly joinsSkippedTimes: boolean
-  /** A repeatable run that its host gives back leaves a line in the history. */
+  /** A repeatable run that its host reports as not done leaves a line in the history. */
   readonly recordsGivenBackRuns: boolean
   /** "Run now" repeats the due time of a failed run, and its reply says which time will run. */
   readonly runNowRepeatsFailedTime: boolean
@@ -46,11 +47,14 @@ export interface ScheduleRules {
    * time.
    */
   readonly runNowPrefersCron: boolean
-  /** Nodes refuse a new cron expression if other schedulers combine its two day fields differently. */
+  /**
+   * Nodes refuse a new cron expression if other schedulers combine its day of the month and day of the week
+   * differently.
+   */
   readonly refusesAmbiguousDays: boolean
   /**
-   * Defined while hosts of release 0.10.0 can share a schedule. Otherwise `once` refuses their `NAME@TIME`
-   * keys.
+   * The rules for sharing a schedule with hosts of release 0.10.0. If undefined, `once` refuses those hosts'
+   * `NAME@TIME` keys.
    */
   readonly oldHosts: OldHostRules | undefined
 }

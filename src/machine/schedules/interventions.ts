@@ -102,8 +102,8 @@ function wouldMeetHolder(context: ScheduleContext, schedule: ScheduleEntry): boo
 }
 
 /**
- * Returns the due time of the last run if it failed or was interrupted, and otherwise 0. Skipped times may
- * have pushed that run out of the history.
+ * Returns the due time of the last run if it failed or was interrupted, and otherwise 0. It falls back on
+ * `begun` if the history has only skipped times.
  */
 function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
   const last = runs.findLast(({ outcome }) => outcome !== 'skipped')
@@ -112,8 +112,8 @@ function failedTimeOf({ runs, hasFailed, begun }: ScheduleEntry): number {
 }
 
 /**
- * Deletes a schedule. If hosts are waiting, it only clears the history and restarts their times, because they
- * would offer again at once.
+ * Deletes a schedule. Waiting hosts would recreate it at once, so if there are any, it only clears the
+ * history and counts their times from now.
  */
 export function forgetSchedule(context: ScheduleContext, name: string): CommandReply {
   const schedule = context.schedules.get(name)
@@ -131,7 +131,7 @@ export function forgetSchedule(context: ScheduleContext, name: string): CommandR
   return { kind: 'done', count }
 }
 
-/** A steal ends the name's cooldown, so it also ends the current period and the wait for `atLeast`. */
+/** Ends the current period and the wait for `atLeast`, because a steal also ends the name's cooldown. */
 export function onSteal(context: ScheduleContext, name: string): void {
   const schedule = context.schedules.get(name)
   if (schedule === undefined) return

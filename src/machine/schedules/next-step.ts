@@ -98,7 +98,8 @@ function stepOfPending(
   if (oldUse === 'taken') return { kind: 'skip', reason: 'oldHost' }
   const leftMs = pending.untilMs === 0 || pending.obstacle !== '' ? FOR_EVER : pending.untilMs - now.wallMs
   if (leftMs <= 0) return { kind: 'skip', reason: hasHost(schedule, pending) ? 'late' : 'noHost' }
-  // Wait for the leftover. Its removal changes the name, so the leader then looks at the schedule again.
+  // Wait until the leftover is removed. That changes the name, which makes the leader look at the schedule
+  // again.
   if (hasLeftover(state, schedule.name)) return wait(leftMs)
   const ignoresAtLeast = pending.isManual || pending.isRepeat
   const obstacle = oldUse === 'held' ? 'oldHost' : obstacleOf(state, schedule, now, ignoresAtLeast)
@@ -167,7 +168,7 @@ export function oldestOffer(
   return oldest
 }
 
-/** Returns the earliest cluster time at which an abandoned schedule may be forgotten. */
+/** Returns the earliest cluster time at which a schedule without hosts may be deleted. */
 export function keptUntilAt(schedule: ScheduleEntry): number {
   if (schedule.offers.size > 0 || isRunning(schedule)) return FOR_EVER
   const periodsMs = schedule.times.map(({ everyMs }) => 3 * everyMs)

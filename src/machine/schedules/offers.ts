@@ -47,7 +47,8 @@ export function offer(
   if (timeKeyOf(command.offer) === '') return tryOnce(lifecycle, session, schedule, command)
   register(lifecycle, schedule, command.offer)
   const isReady = applyRules(lifecycle, schedule)
-  // Register again, because `applyRules` may have dropped the offered time, which has no waiting host yet.
+  // Register again, because this host does not count as waiting yet, so `applyRules` may have dropped its
+  // expression.
   register(lifecycle, schedule, command.offer)
   const reserved = reservedOffer(lifecycle, schedule, command)
   const reply = replyAtOnce(
@@ -65,8 +66,8 @@ export function offer(
 }
 
 /**
- * Returns a report or a new run, or undefined if the host must wait. A report goes first, or a host that
- * always has a run would never receive one. But it delays a run only once, or slow hosts would never run.
+ * Returns a report or a new run, or undefined if the host must wait. Reports go first, or a host that always
+ * has a run would never receive one. Each run is delayed only once, so that reports cannot starve it.
  */
 function replyAtOnce(
   lifecycle: ClaimLifecycle,
@@ -175,8 +176,8 @@ function create(
 }
 
 /**
- * Adds the offered cron expression or period to the schedule. It stays even without a host, so that a
- * deployment loses no run. At the limit, it replaces the oldest one that has no host.
+ * Adds the offered cron expression or period to the schedule. It stays even without a host, so that no run is
+ * lost while hosts restart. At the limit, it replaces the oldest one that has no host.
  */
 function register(lifecycle: ClaimLifecycle, schedule: ScheduleEntry, offered: Offer): void {
   const { cron, timeZone, everyMs, atLeastMs, queues } = offered
@@ -228,8 +229,7 @@ function begin(
   const cooldown = lifecycle.claims.queues.get(schedule.name)?.cooldown
   if (cooldown !== undefined) lifecycle.endAttribute(cooldown)
   const lockDelayMs = time === '' ? 0 : Math.max(atLeastMs, repeatable ? 0 : everyMs)
-  // Keep the same object if possible, because default options must be the shared constant, as they are after
-  // a restart.
+  // Reuse the options if they are unchanged, because `claimBytes` recognizes default options by identity.
   const isSame = command.options.minHoldMs === atLeastMs && command.options.lockDelayMs === lockDelayMs
   const options = isSame ? command.options : { ...command.options, minHoldMs: atLeastMs, lockDelayMs }
   const claim = lifecycle.enter(session, { ...command, options, offer: undefined, isRun: true })

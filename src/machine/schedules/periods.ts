@@ -3,8 +3,8 @@ import type { ScheduleReading } from './context.js'
 import { PERIOD_KEY, type ScheduleEntry } from './schedules.js'
 
 /**
- * Returns the current period after a host has offered `everyMs`. It shrinks only if the offer is shorter than
- * both that period and the period of the last run.
+ * Returns the current period, shortened to `everyMs` if that is less than both its length and the period of
+ * the last run.
  */
 export function shortened(
   { rules }: ScheduleReading,
@@ -18,8 +18,8 @@ export function shortened(
 }
 
 /**
- * Returns the shortest period among the waiting offers, or 0 if there is none. It applies when a run ends,
- * because hosts that waited through the run do not offer again.
+ * Returns the shortest period among the waiting offers, or 0 if there is none. It is applied when a run ends,
+ * because hosts that waited through the run do not send their offers again.
  */
 export function shortestOfferedMs({ offers }: ScheduleEntry): number {
   let shortestMs = 0

@@ -76,8 +76,8 @@ function coolDownForPeriod(context: RunContext, { begun, period }: ScheduleEntry
 }
 
 /**
- * Returns whether the outcome is recorded now, or undefined if the name has no scheduled run with that
- * number.
+ * Records the outcome of a scheduled run, and returns whether it was accepted. Returns undefined if the name
+ * has no run with this id.
  */
 export function finishRun(context: RunContext, command: Finish): boolean | undefined {
   const schedule = context.schedules.get(command.name)
@@ -101,8 +101,8 @@ export function finishRun(context: RunContext, command: Finish): boolean | undef
 }
 
 /**
- * Returns the history line for a repeatable run that its host gave back, because part of the work may be
- * done. This is routine in a deployment, so it does not count as a failure.
+ * Returns the history line for a repeatable run that its host reports as not done, because part of the work
+ * may have happened. This is routine when hosts restart, so it does not count as a failure.
  */
 function givenBack(
   { rules }: ScheduleContext,
@@ -161,8 +161,8 @@ function undo(context: ScheduleContext, schedule: ScheduleEntry, changes: Schedu
 }
 
 /**
- * True if a repeat may go ahead. A repeat yields to a newer pending time, unless that time was only waiting
- * for the run to end.
+ * True if the last run may be repeated. A newer pending time takes precedence, unless it was only waiting for
+ * that run to end.
  */
 function letsRepeatPass(pending: PendingRun | undefined): boolean {
   return pending === undefined || pending.awaitsRunUntilAt > 0

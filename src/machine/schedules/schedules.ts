@@ -33,7 +33,8 @@ export const NO_HISTORY = {
 } as const satisfies ScheduleChanges
 
 /**
- * The time key that all periods of a schedule share. The host that runs decides how long the next period is.
+ * The key (see `timeKeyOf`) that all periods of a schedule share. The host that begins a run decides how long
+ * the next period is.
  */
 export const PERIOD_KEY = 'every'
 
@@ -69,8 +70,8 @@ export function areReplaced(schedule: ScheduleEntry, keys: readonly string[]): b
 }
 
 /**
- * True if the run is no longer owed, because its times were replaced. While the schedule has no hosts, as
- * during a deployment, `wasReplaced` decides.
+ * True if the run is obsolete, because the hosts have switched to other times. While the schedule has no
+ * hosts, `wasReplaced` decides.
  */
 export function isReplaced(schedule: ScheduleEntry, { times, wasReplaced }: PendingRun): boolean {
   return hostCountOf(schedule) === 0 ? wasReplaced : areReplaced(schedule, times)

@@ -27,8 +27,8 @@ export function checkNoTimeKey(schedules: Pick<Schedules, 'get'>, key: string): 
 }
 
 /**
- * True if an old host has taken this time. Such a host follows its own clock, so it may have taken the key
- * before the schedule existed to refuse it.
+ * True if a host of release 0.10.0 has taken this time. It may have done so before the schedule existed, when
+ * `checkNoTimeKey` could not refuse it.
  */
 export function isTakenByOldHost({ queues }: Claims, name: string, dueMs: number): boolean {
   const queue = queues.get(keyOf(name, dueMs))

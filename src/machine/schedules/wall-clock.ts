@@ -1,8 +1,9 @@
 import type { Moment } from '../records/generated.js'
 
 /**
- * The time of day, used only for schedules and displays. The leader sets it, and in between it advances with
- * cluster time. Cluster time stands still without a leader, so a setting is valid only within its term.
+ * The time of day, used only for schedules and displays. The leader sets it, and between settings it advances
+ * with cluster time. Cluster time stands still without a leader, so a setting is valid only within its Raft
+ * term.
  */
 export class WallClock {
   setting: Moment | undefined
@@ -18,7 +19,7 @@ export class WallClock {
     return this.setting !== undefined && this.term === term
   }
 
-  /** A repeated command is ignored, because its wall-clock time is stale by then. */
+  /** Sets the clock. A duplicate of the last setting is ignored, because its time is stale by then. */
   set(now: Moment): void {
     if (this.isCurrent && now.wallMs === this.setting!.wallMs) return
     this.setting = now

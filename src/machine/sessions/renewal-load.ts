@@ -1,6 +1,6 @@
 import type { SessionRecord } from '../records/generated.js'
 
-/** The load of one renewal per second. Loads are integers, so their sum does not drift. */
+/** The load of one renewal per second. This scale makes loads integers, so that their sum does not drift. */
 export const LOAD_PER_RENEWAL = 1_000_000
 /**
  * A shorter TTL counts as this long. Otherwise a few hundred sessions could use up the whole allowed load.

@@ -24,7 +24,9 @@ export interface SessionLifetime {
   readonly steadyTtlMs?: number
 }
 
-/** A steady session has no deadline in the machine, because the leader tracks its renewals. */
+/**
+ * True if the session is steady: it has no deadline in the machine, because the leader tracks its renewals.
+ */
 export function isSteady({ use, expiry }: Pick<Expiring, 'use' | 'expiry'>): boolean {
   return expiry.at === NEVER && use !== 'key'
 }
@@ -34,7 +36,9 @@ export function lifetimeOf(session: Expiring): SessionLifetime {
   return isSteady(session) ? { expiresAt, steadyTtlMs: session.ttlMs } : { expiresAt }
 }
 
-/** Returns the whole TTL for a steady session, and undefined for a key without a TTL. */
+/**
+ * Returns the time until expiry: the whole TTL for a steady session, and undefined for a key without a TTL.
+ */
 export function ttlLeftMs({ expiresAt, steadyTtlMs }: SessionLifetime, at: number): number | undefined {
   return expiresAt === NEVER ? steadyTtlMs : Math.max(0, expiresAt - at)
 }
@@ -58,10 +62,9 @@ export function keepAliveSessions(context: RenewalContext, command: KeepAliveSes
 }
 
 /**
- * Gives steady sessions a deadline. It never counts from before the last logged renewal, which the leader may
- * not have applied when it proposed the command.
- * @param expire ends a session whose new deadline has already passed, because the entry has finished its
- * other expiries
+ * Gives steady sessions a deadline of one TTL after their last renewal. Logged renewals count too, because
+ * the leader may not have applied them when it proposed the command.
+ * @param expire ends a session whose new deadline has already passed
  */
 export function setDeadlines(
   { sessions, at }: RenewalContext,

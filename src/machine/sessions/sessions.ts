@@ -44,7 +44,7 @@ import { SessionClaims } from './session-claims.js'
 import { RESERVED_SESSIONS } from './session-uses.js'
 import { toStored } from './stored-replies.js'
 
-/** The expiry time of a key without a TTL, and of a steady session. */
+/** The expiry time of a key without a TTL, and of a steady session: see `isSteady`. */
 export const NEVER = Number.MAX_SAFE_INTEGER
 
 export interface Session extends Bookkeeping {
@@ -53,7 +53,7 @@ export interface Session extends Bookkeeping {
   /**
    * The kind of session:
    * - `client`: an ordinary session.
-   * - `adapter`: a node numbers the swaps of one principal in it.
+   * - `adapter`: a node makes one principal's Redis and etcd writes in it.
    * - `lease`: it has keys, and nodes renew it for a client that knows its `lease` id.
    * - `key`: it gives one key its lifetime, and ends with that key.
    * - `operator`: a client makes only interventions in it.
@@ -70,7 +70,7 @@ export interface Session extends Bookkeeping {
   readonly openedAt: number
   /** The session is over from the very millisecond at which cluster time reaches this deadline. */
   readonly expiry: Deadline
-  /** The cluster time of the last logged renewal of a steady session, or 0 for other sessions. */
+  /** The cluster time of the last logged renewal if `isSteady`, and otherwise 0. */
   renewedAt: number
   /** Set when the session's end is reported. Its claims and slots are then removed in steps. */
   ended: '' | 'expired' | 'closed'
@@ -78,7 +78,10 @@ export interface Session extends Bookkeeping {
   readonly slots: PagedMap<RequestSlot>
   /** The held and waiting claims, ordered by id. */
   readonly claims: SessionClaims
-  /** The client that last opened or reopened the session. Its roles can change, but its name cannot. */
+  /**
+   * The session's user and roles. A reconnect, or a write with a lease, can change the roles but never the
+   * user.
+   */
   principal: Principal
   /** All sessions of a user share this object. */
   readonly usage: UserUsage
@@ -132,8 +135,8 @@ export class Sessions {
   /** The sessions of single keys. They are kept apart, so that a listing need not skip a million of them. */
   readonly #ofKeys = new IdMap<Session>()
   /**
-   * The open sessions by `handleOf`. The map keys are strings, because clients choose them, and V8 hashes
-   * numbers without a secret seed.
+   * The open sessions by `handleOf`. Clients choose session keys, so these are hashed as strings with a
+   * secret seed, which V8 does not use for numbers.
    */
   readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
@@ -173,7 +176,7 @@ export class Sessions {
     return this.#byKey.get(String(key))
   }
 
-  /** The returned session may be over. */
+  /** The returned session may have passed its deadline: see `isOver`. */
   withLease(lease: string): Session | undefined {
     return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
   }
@@ -434,8 +437,8 @@ export class Sessions {
   }
 
   /**
-   * Drops the stored reply to a grant of many permits, which is useless without its permit numbers. Otherwise
-   * the slots of one session could keep 700 MiB.
+   * Drops the stored reply to a grant of many permits when its claim ends. Otherwise the permit numbers in
+   * one session's slots could take 700 MiB.
    */
   #forgetGrant(slot: RequestSlot, { seq }: Claim): void {
     if (slot.seq === seq && slot.reply.kind === 'granted') this.setReply(slot, PERMITS_GONE)
@@ -482,8 +485,9 @@ export function isOver({ ended, expiry }: Pick<SessionRecord, 'ended' | 'expiry'
 }
 
 /**
- * A lease that has lost a key is not renewable, because its client notices the loss only by losing the lease.
- * The lease runs out instead of ending at once, so its other keys last as long as the client expects.
+ * False if the session is over, or is a lease that has lost a key by force: its client notices that loss only
+ * when a renewal fails. The lease still runs to its deadline, so its other keys last as long as the client
+ * expects.
  */
 export function isRenewable(
   session: Pick<SessionRecord, 'use' | 'losses' | 'ended' | 'expiry'>,

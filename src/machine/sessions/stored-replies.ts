@@ -9,8 +9,8 @@ import { REFUSAL_CODES, refuse } from '../commands/refusals.js'
 const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
 
 /**
- * The generic refusals that high-numbered slots store, to save the memory of the messages. Clients use the
- * lowest slots first.
+ * The generic refusals that high-numbered slots store instead of the real ones, to save the memory of the
+ * messages.
  */
 const WITHOUT_REASON = new Map(
   REFUSAL_CODES.map((code) => [

@@ -14,7 +14,7 @@ const EXPIRED = 'a session expired with claims: its client did not renew it'
 const INTERVENTIONS_MAX = 32
 
 /**
- * Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs them.
+ * Logs expired sessions and interventions, which operators look for after an incident. Every node logs them.
  */
 export class AppliedLog {
   readonly #logger: Logger
@@ -39,10 +39,7 @@ export class AppliedLog {
     this.#logInterventions()
   }
 
-  /**
-   * Logs at most one line a minute for each user and label. Sessions without claims are never reported here,
-   * because they have lost nothing.
-   */
+  /** Logs at most one line a minute for each user and label. */
   #logExpiry(expiry: Expiry): void {
     const repeated = this.#expiries.next(JSON.stringify([expiry.user, expiry.label]))
     if (repeated !== undefined) this.#logger.info(repeated === 0 ? expiry : { ...expiry, repeated }, EXPIRED)

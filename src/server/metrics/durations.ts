@@ -1,8 +1,8 @@
 import type { Metric, Registry } from '@prometheus-io/client'
 
 /**
- * A histogram of durations. The library's own takes a microsecond per value, a tenth of the cost of a lock
- * cycle.
+ * A histogram of durations. It replaces that of the metrics library, which takes a microsecond per value, a
+ * tenth of the cost of a lock and its release.
  */
 export class Durations {
   readonly #boundsMs: readonly number[]

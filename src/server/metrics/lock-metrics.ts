@@ -24,7 +24,10 @@ class LockFigures {
   readonly waits = new Durations(WAIT_BOUNDS_MS)
   readonly holds = new Durations(HOLD_BOUNDS_MS)
   queued = 0
-  /** The counters that alerts use start at 0, or their first event would not count as an increase. */
+  /**
+   * The counters that alerts use start at 0, because Prometheus does not count a series' first value as an
+   * increase.
+   */
   readonly ended = {
     held: new Map<EndReason, number>([
       ['released', 0],

@@ -1,6 +1,6 @@
 /**
- * Finds the time of a schedule's newest incident. Alerts use it as a label, because an alert that is already
- * firing would hide a further failure.
+ * Finds when a schedule's newest incident began. Alerts use that time as a label, so that a new incident
+ * raises a new alert even while an old one is firing.
  */
 import { LIMITS } from '../../machine/commands/limits.js'
 import type { ScheduleEntry } from '../../machine/schedules/schedules.js'

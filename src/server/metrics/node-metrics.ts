@@ -10,7 +10,7 @@ import { addScheduleMetrics } from './schedule-metrics.js'
 import { addStuckMetrics } from './stuck-metrics.js'
 import { StuckNames } from './stuck-names.js'
 
-/** The buckets reach beyond a second, because P7 allows that much lateness for a long TTL. */
+/** The buckets go beyond a second, because P7 lets a session with a long TTL expire that late. */
 const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 const DISK_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
@@ -87,7 +87,7 @@ export class NodeMetrics {
     addNodeState(registry, parts)
   }
 
-  /** Called instead of `onApplied` for an entry that an earlier process has already counted. */
+  /** Called instead of `onApplied` for an entry that an earlier process may already have counted. */
   onReplayed(): void {
     this.#stuck.reset()
   }

@@ -69,7 +69,7 @@ function clientMetrics({ clients }: ObservedParts): readonly MetricSpec[] {
   ]
 }
 
-/** These metrics are the same on every node that has applied the same log. */
+/** These metrics describe the replicated state, so every node reports the whole cluster. */
 function stateMetrics({ replica }: ObservedParts): readonly MetricSpec[] {
   return [
     {

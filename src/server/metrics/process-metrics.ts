@@ -78,8 +78,8 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
 }
 
 /**
- * Samples the event loop's delay in the turns that happen anyway. The library's timer would wake an idle node
- * a hundred times a second.
+ * Samples the event loop's delay on each iteration, without a timer. The library's timer would wake an idle
+ * node a hundred times a second.
  */
 function sampleEachTurn(registry: Registry): void {
   const samples = monitorEventLoopDelay({ samplePerIteration: true })

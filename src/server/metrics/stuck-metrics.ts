@@ -11,7 +11,7 @@ export function addStuckMetrics(
 ): void {
   const secondsSince = (at: number | undefined): number =>
     at === undefined ? 0 : Math.max(0, replica.clusterNow() - at) / 1_000
-  // This metric must be registered first, because its `catchUp` also serves the metrics below.
+  // This metric must be registered first, so that its `catchUp` runs before the metrics below are read.
   addMetric(registry, {
     name: 'lockkeeper_longest_blocking_hold_seconds',
     help: 'Age of the oldest hold for which a request waits, or that has refused a try or outlasted a wait within an hour, without leaderships.',

@@ -18,9 +18,9 @@ interface BlockingHold extends Deadline {
 }
 
 /**
- * Tracks the names that block someone, for the metrics of P13. A name is examined when an entry changes it,
- * so the cost does not grow with the number of names. After a restart or a snapshot, each scrape examines a
- * portion of the existing names.
+ * Tracks blocking holds, leaderless elections and unknown outcomes, for the metrics of P13. A name is
+ * examined when an entry changes it, so the cost does not grow with the number of names. After a restart or a
+ * snapshot, each scrape examines a portion of the existing names.
  */
 export class StuckNames {
   readonly #replica: { readonly machine: ReadonlyMachine }
@@ -49,7 +49,8 @@ export class StuckNames {
 
   onApplied({ changes, otherNames, refusedNames }: AppliedEntry): void {
     for (const { kind, name, claim } of changes) {
-      // A name that is granted after a cooldown may have waiters that no change reports.
+      // Examine granted names too: their waiters may have queued during a cooldown, when there was no hold to
+      // track.
       const mayHaveWaiters =
         kind === 'queued' || (kind === 'granted' && this.#replica.machine.claims.waits.count > 0)
       if (kind === 'left' && claim.token === undefined) this.#examineQueue(name, this.#replica.machine.at)
@@ -120,7 +121,8 @@ export class StuckNames {
   }
 
   /**
-   * `name` is a key, or a key with a `#` suffix as clients of 0.9.0 stored it, so both readings are checked.
+   * Examines the name as a `once` key, with and without its `#` suffix, because clients of 0.9.0 stored a
+   * key's state under suffixed names.
    */
   #examineKey(name: string): void {
     const { reasons } = this.#replica.machine

@@ -6,15 +6,15 @@ const MIB = 1024 * KIB
 /** With a memory ceiling below this, the gateway gives up some speed to save memory. */
 const ROOMY_BYTES = 256 * MIB
 /**
- * A gateway with TLS uses `FRUGAL_MALLOC` up to this ceiling, to fit more connections. The limit exists
- * because each connection then takes about one memory mapping, and Linux limits their number. Without TLS,
- * these settings slow down every read.
+ * A gateway with TLS uses `FRUGAL_MALLOC` up to this memory ceiling, to fit more connections. Above it, they
+ * could exhaust Linux's limit on memory mappings, because each takes about one. Without TLS, the settings
+ * slow down every read.
  */
 const FRUGAL_TLS_BYTES_MAX = 512 * MIB
 
 /**
- * The threshold is fixed, because glibc would raise it after large messages and then keep their memory: see
- * mallopt(3).
+ * Fixes the size from which glibc uses mmap. By default, glibc raises it after large messages, and then keeps
+ * their memory: see mallopt(3).
  */
 const MALLOC = { MALLOC_MMAP_THRESHOLD_: `${128 * KIB}` }
 /**
@@ -42,8 +42,8 @@ export function memorySettingsOf(
   const isRoomy = ceilingBytes >= ROOMY_BYTES
   const isFrugal = !isRoomy || (hasTls && ceilingBytes <= FRUGAL_TLS_BYTES_MAX)
   const heapMib = Math.floor(ceilingBytes / MIB)
-  // The objects of a gRPC or Redis call live until its commit, so a small young generation would copy them
-  // several times.
+  // Use a larger young generation if there is room. The objects of a gRPC or Redis call live until its
+  // commit, and a small one would copy them several times.
   const youngMib = isRoomy ? Math.min(16, Math.floor(heapMib / 48)) : 2
   return {
     flags: [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`, '--expose-gc'],

@@ -4,10 +4,7 @@ import type { Heap } from './heap.js'
 
 /** A small heap may grow by this much between two full collections. */
 const GROWTH_PERCENT = 120
-/**
- * A busy heap may grow by this much, as V8 itself would allow. Less would double the number of full
- * collections.
- */
+/** On a busy node, a small heap may grow by this much, which is what V8 itself would allow. */
 const BUSY_GROWTH_PERCENT = 300
 /** A node is busy while its event loop works for more than this share of the time. */
 const BUSY_SHARE = 1 / 4
@@ -25,8 +22,8 @@ export type HeapRoom = Pick<Heap, 'limitBytes' | 'freeBytes'>
  * Makes full garbage collections rare in this process, until `signal` is aborted. Under a light load, V8
  * starts one whenever the heap has grown by a few MiB, and each stalls the node for tens of milliseconds.
  *
- * Node.js does not document the flag, and refuses it in `NODE_OPTIONS`. If the command line sets it, this
- * function does nothing.
+ * It sets `--heap-growing-percent`, which Node.js does not document, and refuses in `NODE_OPTIONS`. A value
+ * on the command line is left alone.
  */
 export function collectRarely(heap: HeapRoom, signal: AbortSignal): void {
   if (process.execArgv.some((flag) => /^--?heap.growing.percent\b/.test(flag))) return
@@ -47,8 +44,8 @@ export function collectRarely(heap: HeapRoom, signal: AbortSignal): void {
 }
 
 /**
- * Only a small heap gets extra growth, because its garbage must not reach the memory reserve, which is half
- * of the heap.
+ * Returns how much the heap may grow between full collections. V8 decides for a large heap, because extra
+ * garbage could reach the memory reserve.
  */
 export function growthPercentOf({ limitBytes, freeBytes }: HeapRoom, isBusy = false): number {
   const liveBytes = limitBytes - freeBytes

@@ -3,9 +3,8 @@ import { getHeapStatistics } from 'node:v8'
 import { IDLE_HEAP_BYTES } from '../../protocol/heap-stages.js'
 
 /**
- * Returns the heap that is available for long-lived state. `--max-old-space-size` counts if it is set,
- * because the limit that V8 reports includes the young generation, which does not shrink with that flag. With
- * less than 64 MiB free in the old generation, Node.js 26 runs full collections back to back.
+ * Returns the heap that is available for long-lived state. It is at most `--max-old-space-size`, whereas the
+ * limit that V8 reports also includes the young generation.
  */
 export function heapLimitBytes(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
@@ -18,8 +17,8 @@ export function heapLimitBytes(): number {
  * known only right after a full collection, which is rare. So the node counts the bytes of its own state, and
  * adds the difference that the last full collection has found.
  *
- * The estimate never falls below the node's own count. Values that many objects share, such as the note of a
- * force-release, become separate copies after a restart or a snapshot, and must still fit.
+ * A negative difference is ignored, because values that many objects share become separate copies after a
+ * restart or a snapshot, and must still fit.
  */
 export class Heap {
   /** V8 ends the process if the heap grows beyond this size. */
