@@ -195,7 +195,8 @@ export class ServedClients {
   }
 
   /**
-   * Resolves after `withinMs`, or earlier once all streams have left, as clients do when another node leads.
+   * Resolves after `withinMs`, or earlier once all streams have closed. Clients close them when another node
+   * leads.
    */
   untilDrained(withinMs: number): Promise<void> {
     return this.#untilEmpty(this.#streams, withinMs)
@@ -260,8 +261,8 @@ function stoppingRefusal(): RefusalError {
 }
 
 /**
- * Refuses clients while this node is being removed. It may receive no further entries, and so never see the
- * reply to a request that the cluster has granted.
+ * Returns a refusal while this node is being removed. The node may get no further entries, and so might never
+ * learn that a request was granted.
  */
 function leavingRefusal({ nodeId, replica }: ServiceContext): RefusalError | undefined {
   const { voters, learners } = replica.status.config

@@ -32,7 +32,10 @@ export interface ServiceContext {
    * behind other work.
    */
   readonly replyQueue: WorkQueue
-  /** The queue for reads. It is separate because a page takes a hundred times as long as a request. */
+  /**
+   * The queue for reads. It is separate because a page of results takes a hundred times as long as other
+   * requests.
+   */
   readonly readQueue: WorkQueue
   readonly streamsMax: number
   readonly lateRenewals: LateRenewals

@@ -16,7 +16,7 @@ export class OldUnpacker {
     this.#id = id
   }
 
-  /** Returns undefined unless `chunk`, the first chunk of the backup, is of format 0. */
+  /** Returns an unpacker if `chunk`, the backup's first chunk, is of format 0, and otherwise undefined. */
   static of({ index, term }: { index: number; term: number }, chunk: Buffer): OldUnpacker | undefined {
     const id = `snapshot ${index}/${term}`
     return isOldValue(id, chunk) ? new OldUnpacker(id) : undefined

@@ -18,8 +18,8 @@ async function needsMigration(directory: string): Promise<boolean> {
 }
 
 /**
- * True if the directory is of format 0 and no migration has begun to move its log away. Until then, the old
- * version may have run on it again after an interrupted migration.
+ * True if the directory is of format 0 and its log is still in place. A migration must then start over,
+ * because the old version may have run since the last attempt.
  */
 export async function isOldDirectory(directory: string): Promise<boolean> {
   if (!(await needsMigration(directory))) return false

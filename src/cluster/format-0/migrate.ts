@@ -26,7 +26,7 @@ import { OldMachine } from './replay/machine.js'
 
 /** The subdirectory in which a migration keeps the original files of format 0. */
 export const ORIGINAL = 'format-0'
-/** In format 0, this name marks a repair that the node's next start would have completed. */
+/** In format 0, a file or directory of this name marks an unfinished repair. */
 const RESTORED = 'restored'
 /** A larger entry could not be sent to a peer. */
 const ENTRY_BYTES_MAX = BUFFER_BYTES_MAX - 2 * FRAME_BYTES
@@ -83,8 +83,8 @@ async function build(directory: string, old: OldDisk): Promise<void> {
   const entries = tail.map((entry) => convertEntry(machine, entry))
   await withDisk(directory, old, (disk) => write(disk, old, entries))
   await withDisk(directory, old, check)
-  // The saved disk ids let the node recognise a peer with an emptied disk before its own entries are
-  // committed.
+  // Save the peers' disk ids, so that the node recognises an emptied disk even before the migrated entries
+  // are committed.
   const peerDisks = machine.state.disks.registered.map(({ node, disk }) => ({ member: node, disk }))
   const committed = (checkpoint ?? start)?.config
   const wasMember = committed !== undefined && membersOf(committed).includes(identity.nodeId)
@@ -104,7 +104,7 @@ function convertEntry(machine: OldMachine, entry: Entry): Entry {
 async function write(disk: LevelNodeDisk, old: OldDisk, entries: readonly Entry[]): Promise<void> {
   const { hardState, start, checkpoint, records } = old
   await disk.load(() => {})
-  // The hard state is written first, because no entry may have a later term.
+  // The hard state is written first, because no entry's term may exceed the saved term.
   await disk.log.write({ id: 0, hardState, truncateFrom: undefined, entries: [] })
   if (checkpoint !== undefined) {
     const draft = disk.records.begin(checkpoint)

@@ -97,7 +97,7 @@ export function oldLevelIn(key: string, fields: OldFields): number | undefined {
 export function summaryOf({ at, nextSession, nextClaim, nextToken, revision }: OldCounters): MachineRecord {
   const [kind, format, level, digest, foundingId, awaitedAfter] = [1, 1, 1, 0, 0, 0]
   const counters = [nextSession, nextClaim, nextToken, revision]
-  // The fields are those of level 1, and the reader fills in what later levels have added.
+  // These are the fields of feature level 1. The reader fills in those of later levels.
   return readMachineRecord([kind, format, level, at, digest, ...counters, foundingId, awaitedAfter])!
 }
 

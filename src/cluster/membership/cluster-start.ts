@@ -15,8 +15,8 @@ export interface ClusterStartParts {
    */
   readonly beginsClosed?: boolean | undefined
   /**
-   * Called if this node's clock is too far behind to found the cluster. The node must not lead until it is
-   * set.
+   * Called if this node's clock is too far behind to found the cluster. The node must not lead until its
+   * clock is corrected.
    */
   readonly onClockBehind: (error: ClockBehindError) => void
 }

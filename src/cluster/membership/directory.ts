@@ -46,14 +46,14 @@ export class Directory {
     this.#sources = sources
   }
 
-  /** True if this node believes that it is a member. A removed node may be the last to learn otherwise. */
+  /** True if this node believes that it is a member, which may be outdated after its removal. */
   get isMember(): boolean {
     return this.#peers.has(this.#self)
   }
 
   /**
-   * The selectors of the certificates to refuse, as of the last `refresh`. Node selectors of members are left
-   * out.
+   * The revocation selectors in force, as of the last `refresh`. A selector for a member's node number is
+   * left out.
    */
   get revoked(): ReadonlySet<string> {
     return this.#revoked
@@ -77,8 +77,8 @@ export class Directory {
     ]
     if (areSame(now, this.#seen)) return false
     this.#seen = now
-    // Removed nodes stay peers until the change is committed, because it needs them for its majorities and
-    // may be undone.
+    // Removed nodes stay peers until the change is committed, because the commit may need them, and the
+    // change may be undone.
     const before = status.configCommitted ? [] : this.#peers
     this.#peers = new Set([...before, ...membersOf(status.config)])
     const revoked = new Set(revocations.all.map(({ selector }) => selector))
@@ -120,7 +120,7 @@ export class Directory {
   }
 }
 
-/** A plain loop without callbacks, because this runs after every entry. */
+/** Uses a plain loop for speed, because this runs after every entry. */
 function areSame(now: readonly unknown[], seen: readonly unknown[]): boolean {
   for (let k = 0; k < now.length; k++) if (now[k] !== seen[k]) return false
   return true

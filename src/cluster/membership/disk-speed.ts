@@ -1,7 +1,7 @@
 const ROUNDS = 9
 /**
- * A disk counts as much slower than another if its writes take twice as long, plus a margin for a busy
- * machine.
+ * A disk counts as much slower than another if its writes take more than twice as long, plus a margin for
+ * noise.
  */
 const SLOWER_FACTOR = 2
 const SLOWER_MARGIN_MS = 5
@@ -42,10 +42,7 @@ export class DiskSpeed {
     this.#round.totalMs += tookMs
   }
 
-  /**
-   * Ends a round. If it had no write, as in an idle cluster, and `isNeeded` is true, a probe write is timed
-   * instead.
-   */
+  /** Ends a round of measurement. If it had no write and `isNeeded` is true, times a probe write instead. */
   endRound(isNeeded: boolean): void {
     const { writes, totalMs } = this.#round
     this.#round = { writes: 0, totalMs: 0 }

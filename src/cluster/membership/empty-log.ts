@@ -4,9 +4,9 @@ import type { Replica } from '../../replica/replica.js'
 import type { Hello } from '../transport/index.js'
 
 /**
- * What a node knows about its cluster while its log is empty. Unless `lockkeeper init` has run, the node has
- * no members and waits: it accepts the log of any leader, but does not vote for a candidate that would found
- * a cluster. So founding a cluster takes `init`, or a restored backup, on a majority of nodes.
+ * What a node knows about its cluster while its log is empty. Unless `lockkeeper init` has run, the node
+ * waits: it accepts the log of any leader, but does not vote for a candidate that would found a cluster. So a
+ * majority of nodes must have run `init`, or restored a backup, to found one.
  */
 export class EmptyLog {
   readonly #replica: Pick<Replica, 'status'>
@@ -49,8 +49,8 @@ export class EmptyLog {
   }
 
   /**
-   * True if Raft may see this message. A waiting node votes only for a candidate of a founded cluster. The
-   * hello of a candidate may predate the founding, so a log that has grown since also counts as proof.
+   * True if Raft may see this message. A waiting node votes only for a candidate of a founded cluster: one
+   * whose hello has a founding id, or whose log has grown since that hello.
    */
   admits(from: NodeId, message: Message): boolean {
     if (message.kind !== 'request_vote' || !this.isWaiting) return true

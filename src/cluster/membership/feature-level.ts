@@ -6,7 +6,8 @@ import type { Replica } from '../../replica/replica.js'
 import type { ClusterStart } from './cluster-start.js'
 
 /**
- * The level assumed for a disconnected member. Every release that can be upgraded to this one supports it.
+ * The feature level assumed for a disconnected member. Every release that can be upgraded to this one
+ * supports it.
  */
 const LEVEL_OF_ABSENT_MEMBER = 6
 
@@ -31,8 +32,8 @@ export class FeatureLevel {
   }
 
   /**
-   * Call this when the leader, the members or their versions may have changed. The command is never passed on
-   * to the next leader, because by then a member might run the old version again.
+   * Call this when the leader, the members or their versions may have changed. A raise of the level is not
+   * retried under the next leader, because a member may have been downgraded by then.
    */
   onNews(): void {
     const { replica, proposals, clusterStart } = this.#parts
@@ -65,8 +66,8 @@ export class FeatureLevel {
     const known = levels()
     const ids = membersOf(replica.status.config)
     const { founding, claims, levelMax } = replica.machine
-    // A new or restored cluster has never run an older version, so absent members do not hold it back. A
-    // migrated cluster also lacks a founding id, but does not count as new.
+    // A new or restored cluster has never run an older version, so absent members do not hold its level back.
+    // The token check excludes a migrated cluster, which also lacks a founding id.
     const isBeginning = founding.id === 0 && (founding.isAwaited || claims.nextToken === 1)
     const ofAbsent = isBeginning ? levelMax : LEVEL_OF_ABSENT_MEMBER
     const ofPeers = ids.filter((id) => id !== self).map((id) => known.get(id) ?? ofAbsent)

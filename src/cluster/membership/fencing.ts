@@ -55,10 +55,10 @@ export interface FencingParts {
 
 /**
  * Keeps a node that may have lost acknowledged data from voting (faults 17, 26). One peer's report fences the
- * node off. The report is saved, so the node never votes again from this disk, even after restarts.
+ * node off. The report is saved, so the node never votes again from this disk.
  *
- * But one peer may be wrong, so the node gives up its disk for repair only when a majority has reported it.
- * Because not all peers may remember the disk, it also does so when the other nodes have a leader.
+ * One peer may be wrong, so the node gives up its disk for repair only on stronger evidence: reports from a
+ * majority, a leader among the other nodes, or its own committed log.
  */
 export class Fencing {
   readonly #parts: FencingParts
@@ -114,8 +114,8 @@ export class Fencing {
   }
 
   /**
-   * Gives up a reported disk because the other nodes have a leader. A majority has elected it without this
-   * node, which counts as much as a majority of reports.
+   * Call this when the other nodes have elected a leader without this node. If a peer has reported the disk
+   * as lost, it is then given up.
    */
   othersLead(): void {
     const newest = this.#reports.at(-1)
@@ -164,8 +164,8 @@ export class Fencing {
 }
 
 /**
- * Records on disk that this node has been in a committed configuration. A rejoining node may add itself only
- * if it never was.
+ * Records on disk that this node has been a committed member, so that it does not add itself again after an
+ * operator removes it.
  */
 export async function noteMember(
   self: NodeId,

@@ -7,8 +7,8 @@ export function knownFoundingId({ founding }: ReadonlyMachine, { facts }: Identi
 }
 
 /**
- * Saves the founding id once the machine has it. After a restart, the checkpoint may lack the id, and the
- * node would mistake nodes of a new cluster of the same name for members with emptied disks.
+ * Saves the founding id once the machine has it, because the checkpoint may still lack it. Without the id, a
+ * restarted node would mistake the nodes of a new cluster of the same name for members with emptied disks.
  */
 export async function saveFoundingId({ founding }: ReadonlyMachine, identity: IdentityStore): Promise<void> {
   const { id } = founding

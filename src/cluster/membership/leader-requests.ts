@@ -32,8 +32,8 @@ const PENDING_MAX = 64
 const REPLY_MS = 10_000
 
 /**
- * The code redirects to the leader instead of saying `BUSY`. Any client can use up the limit with list
- * requests, and operators and rejoining nodes must still get through.
+ * The reply above `PENDING_MAX`. It redirects to the leader instead of saying `BUSY`, so that an operator
+ * gets through even if clients use up the limit with list requests.
  */
 const TOO_MANY: MemberReply = {
   kind: 'refused',

@@ -18,11 +18,11 @@ export interface OwnView extends Pick<Status, 'config' | 'configIndex'> {
 
 /**
  * Returns the loss of this node's data that a peer's hello reveals, if any. A node usually learns of a loss
- * when its peers refuse it, but it connects to no peer while it waits to join or believes that it is the only
+ * when peers refuse its connections, but it opens none while it waits to join or believes that it is the only
  * member.
  *
- * If the two founding ids differ, this node gives way only if it is a sole voter, which one mistaken `init`
- * can cause. Between two majorities, an operator must decide.
+ * If the founding ids differ, a loss is reported only if this node is a sole voter, as after a mistaken
+ * `init`. Between larger clusters, an operator must decide.
  */
 export function lossInHello(hello: Hello, own: OwnView): Omit<FenceReport, 'node'> | undefined {
   if (hello.foundingId === 0) return undefined
@@ -44,8 +44,8 @@ export function lossInHello(hello: Hello, own: OwnView): Omit<FenceReport, 'node
     const reason = `${sender} knows this node on another disk, in a cluster of the same name with the founding id ${hello.foundingId}`
     return hello.knownDisk === 0 || hello.knownDisk === disk ? undefined : { fenceReason, reason }
   }
-  // A newer configuration alone proves nothing, because this node may have sent it and crashed before writing
-  // it.
+  // Require another leader too, because this node may have sent the newer configuration itself, and crashed
+  // before writing it.
   const hasOtherLeader = hello.leader !== NOBODY && hello.leader !== self
   if (!hasOtherLeader || hello.configIndex <= configIndex) return undefined
   const reason = `${sender} follows node ${memberName(hello.leader)}, and this disk is from a time when this node was the only voter`

@@ -30,8 +30,8 @@ export class MemberCertificates {
   }
 
   /**
-   * Returns the selectors that the member depends on. It replicates with its `peer` key, and after losing its
-   * disk rejoins with the key and name of its `client` certificate.
+   * Returns the revocation selectors that would shut the member out: its `peer` key, and the key and name of
+   * its `client` certificate, which it needs to rejoin.
    */
   async selectorsInUse(member: ClusterMember): Promise<string[]> {
     const number = numberOf(member.id)
@@ -49,9 +49,7 @@ export class MemberCertificates {
   }
 }
 
-/**
- * Resolves with the server's certificate, or with undefined unless the server presents a trusted one in time.
- */
+/** Resolves with the server's certificate, or with undefined if no trusted one arrives in time. */
 async function certificateAt(
   address: string,
   files: CredentialFiles,

@@ -33,7 +33,7 @@ export interface MembershipParts {
 /** A learner at most this many entries behind the leader can become a voter without delaying commits. */
 const BEHIND_MAX = 256
 /**
- * How many election timeouts a change of voters waits for them to respond. The heartbeat round of a read may
+ * How many election timeouts a change waits for the new voters to respond. An earlier round of heartbeats may
  * have to finish first.
  */
 const RESPONSE_TIMEOUTS = 2
@@ -108,9 +108,8 @@ export class MembershipService {
   }
 
   /**
-   * Adds a node as a learner. Does nothing if it is already a member with these addresses. An earlier
-   * incarnation keeps its vote until the new one is promoted, so an interrupted rejoin can still see that the
-   * node should be a voter.
+   * Adds a node as a learner, unless it is already a member with these addresses. An earlier incarnation
+   * stays a voter until the promotion, which tells a restarted rejoin that the node should vote.
    */
   async add(id: NodeId, addresses: Addresses): Promise<void> {
     const { peer, client } = this.#parts.directory.addressesOf(id)
@@ -358,8 +357,8 @@ export class MembershipService {
   }
 
   /**
-   * Confirms leadership, and calls `read` synchronously in the callback. Hundreds of reads may be confirmed
-   * together, and only time spent in the callback counts against the time slice.
+   * Confirms leadership, and calls `read` synchronously in the callback of `confirmRead`. Work after a
+   * promise would escape the time slice, and hundreds of reads may be confirmed together.
    */
   #readAsLeader<T>(read: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -403,8 +402,8 @@ export class MembershipService {
   }
 
   /**
-   * Requires at least one acknowledged entry, because in a short log even a node that never ran is not far
-   * behind.
+   * Also requires one acknowledged entry, because with a short log even a node that never ran is within
+   * `BEHIND_MAX`.
    */
   #mustBeCaughtUp(id: NodeId, lastIndex: number): void {
     const { replica } = this.#parts

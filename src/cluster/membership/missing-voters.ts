@@ -1,9 +1,8 @@
 import { incarnationOf, otherIncarnation } from '../../platform/member-id.js'
 
 /**
- * Counts the voters that a cluster has and lacks. It should have an odd number, including every rejoining
- * node. The configuration file is no guide, because a running node does not reread it when the members
- * change.
+ * Counts the voters that a cluster has and lacks. It lacks one for each rejoining node, and at least one if
+ * it has an even number of voters. The configuration file is not used, because it may be outdated.
  */
 export function countVoters(
   voters: readonly number[],

@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.js'
 
 /**
- * A meeting with another cluster is remembered this long. While that cluster runs, meetings are far more
+ * How long a contact with another cluster is remembered. While that cluster runs, contacts are far more
  * frequent.
  */
 const REMEMBERED_MS = 60_000
@@ -13,8 +13,8 @@ interface ClusterIdentity {
 }
 
 /**
- * Remembers whether this node has met another cluster with the same name. This is only reported, because a
- * stray node must not stop a real cluster.
+ * Remembers whether this node has met another cluster with the same name. The node reports this but keeps
+ * running, because a stray node must not stop a real cluster.
  */
 export class OtherCluster {
   readonly #clock: Pick<Clock, 'nowMs'>

@@ -25,8 +25,8 @@ export interface PreferredLeaderParts {
 }
 
 /**
- * With the default timing, probation lasts 6 s and doubles up to 51 minutes. A peer's chances to lead are
- * remembered for two hours.
+ * With the default timing, a peer's probation lasts 6 s and doubles up to 51 minutes. Its attempts to lead
+ * are remembered for two hours.
  */
 const PROBATION_ROUNDS = 10
 const DOUBLINGS_MAX = 9
@@ -44,8 +44,8 @@ interface HealthyPeer {
 
 /**
  * Moves leadership to the healthy voter with the highest priority, if its disk and connections are no worse
- * than the leader's. Each node reports its own priority, so differing configuration files cause no cycle. A
- * peer must first pass a probation, which doubles with each recent chance that it had to lead.
+ * than the leader's. Each node reports its own priority, so all nodes agree on the order. A peer must first
+ * stay healthy for a probation period, which doubles with each of its recent attempts ("chances") to lead.
  */
 export class PreferredLeader {
   readonly #parts: PreferredLeaderParts
@@ -59,7 +59,7 @@ export class PreferredLeader {
   /** The last round in which an entry from the round before was still uncommitted, a sign of slow disks. */
   #slowCommitIn = Number.NEGATIVE_INFINITY
   #lastLeader: NodeId = 0
-  /** The target of this node's last transfer, whose chance to lead has already been counted. */
+  /** The target of this node's last transfer, which `#chances` has already counted. */
   #transferee: NodeId = 0
   /** The term whose leader an operator has chosen. */
   #chosenTerm = 0
@@ -104,7 +104,7 @@ export class PreferredLeader {
     const { preference, replica } = this.#parts
     const { id, leader } = replica.status
     if (preference?.priority === undefined || leader === 0 || leader === this.#lastLeader) return
-    // A leader that made way for a higher priority has not failed, so its chance is not counted against it.
+    // A leader that made way for a higher priority has not failed, so its probation is not doubled.
     const ofLast = this.#chances.get(this.#lastLeader)
     const lastPriority = this.#healthy.get(this.#lastLeader)?.priority ?? Number.POSITIVE_INFINITY
     const priority = leader === id ? preference.priority : (this.#healthy.get(leader)?.priority ?? 0)
@@ -123,8 +123,8 @@ export class PreferredLeader {
   }
 
   /**
-   * Returns the best voter to take over at once from a leader that must step down. If undefined, the voter
-   * with the longest log should.
+   * Returns the best voter to take over from a leader that must step down. Undefined means that the voter
+   * with the longest log should take over.
    */
   successor(): NodeId | undefined {
     const { commitIndex } = this.#parts.replica.status
@@ -213,8 +213,8 @@ export class PreferredLeader {
   }
 
   /**
-   * Returns the voters that have the entry at `index` and are as fit as this node, longest log first. Only a
-   * leader finds any.
+   * Returns the voters that have the entry at `index` and whose disk and connections are no worse than ours,
+   * longest log first. Empty on a follower.
    */
   #candidatesWith(index: LogIndex): ReadonlySet<NodeId> {
     const reached = this.#reachedVoters()

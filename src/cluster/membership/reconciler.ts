@@ -67,8 +67,8 @@ export class MembershipReconciler {
   }
 
   /**
-   * Does the work that must wait until all entries of earlier terms are applied. Before that, a missing
-   * change may only be late.
+   * Does the work that must wait until all entries of earlier terms are applied, because until then the
+   * machine may lack committed changes.
    */
   onTermApplied(): void {
     const { self, replica, identity, directory, membership, fencing, onFailed } = this.#parts

@@ -1,14 +1,14 @@
 /**
- * The founding id of a restored cluster also encodes which backup it comes from. So a freshly restored node
- * can tell its own cluster from a live one of the same name, whose log it might otherwise overwrite.
+ * The founding id of a restored cluster also encodes its backup. A freshly restored node can thus recognise a
+ * live cluster of the same name that has another origin, and does not overwrite that cluster's log.
  */
 import type { Founding } from '../../machine/cluster/founding.js'
 
 type AwaitedFounding = Pick<Founding, 'awaitedAfter'>
 
 /**
- * The modulus is a prime, because `awaitedAfter` is usually a multiple of a power of two. It leaves 28 random
- * bits.
+ * The remainder modulo this number identifies the backup. It is a prime, because `awaitedAfter` is usually a
+ * multiple of a power of two.
  */
 const BACKUP_MARKS = 16_777_213
 

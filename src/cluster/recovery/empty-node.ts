@@ -35,7 +35,7 @@ export async function findCluster(config: NodeConfig): Promise<ExistingCluster |
     try {
       const { clusterId, topology } = await connector.call(address, 'getStatus', {}, REPLY_MS)
       const { foundingId = 0, members = [] } = topology ?? {}
-      // A node without members is waiting too, and the founding id that it has heard may be outdated.
+      // Ignore a node without members: it is waiting too, and its founding id may be outdated.
       if (clusterId !== config.clusterId || foundingId === 0 || members.length === 0) return undefined
       return { foundingId, isMember: members.some(({ id }) => numberOf(id) === config.id) }
     } catch (error) {
@@ -53,8 +53,8 @@ export async function findCluster(config: NodeConfig): Promise<ExistingCluster |
 }
 
 /**
- * Watches a node whose log is empty. Resolves when `lockkeeper init` or `lockkeeper restore` has prepared its
- * directory, so that it must restart, or when `signal` is aborted.
+ * Watches a node whose log is empty. Resolves when `signal` is aborted, or when the node must restart because
+ * `lockkeeper init` or `lockkeeper restore` has prepared its directory.
  */
 export async function watchEmptyNode(
   config: NodeConfig,
@@ -75,8 +75,8 @@ export async function watchEmptyNode(
 }
 
 /**
- * Logs why this node waits. It must ask the other nodes for their cluster, because members connect only to
- * each other. Never rejects.
+ * Logs why this node waits. It asks the other nodes whether a cluster exists, because they do not connect to
+ * a non-member. Never rejects.
  */
 async function reportWaiting(
   config: NodeConfig,

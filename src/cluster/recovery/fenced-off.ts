@@ -11,7 +11,7 @@ export interface FencedNode {
   readonly othersLead: () => void
 }
 
-/** This is long enough for all peers that know of the lost disk to report it before the first check. */
+/** The time between checks, long enough for all peers that know of the lost disk to report it first. */
 const INTERVAL_MS = 15_000
 
 /**

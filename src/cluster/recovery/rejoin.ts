@@ -14,9 +14,9 @@ const RETRY_MS = 500
 /** A rejoin counts as stuck after this long. It usually takes a few seconds. */
 const STUCK_MS = 30_000
 /**
- * This process gives up after 30 s of reports that another process runs as this node. A dead process stays
- * connected for at most 10 s. Reports are counted instead of time, because this process may be frozen or cut
- * off.
+ * A rejoin gives up after 30 s of reports that another process runs as this node; a dead one stays connected
+ * for at most 10 s. Reports are counted, because elapsed time would include periods when this process was
+ * frozen or cut off.
  */
 const ELSEWHERE_REPORTS_MAX = 30_000 / RETRY_MS
 
@@ -89,8 +89,8 @@ export class Rejoin {
   readonly #wasMember: () => boolean
   #isMember = false
   /**
-   * Counts up when another incarnation is connected, and down when none is. The rejoin waits for zero, so
-   * that a copy can't take over during a short absence of the real node.
+   * Counts up in each step that finds another incarnation connected, and otherwise down. The rejoin waits for
+   * zero, so that a copy can't take over during a short absence of the real node.
    */
   #elsewhereReports = 0
 
@@ -143,8 +143,8 @@ export class Rejoin {
   }
 
   /**
-   * Adds this node as a learner. During an upgrade, an older leader may refuse its addresses until the
-   * earlier incarnation is removed.
+   * Adds this node as a learner. A leader of an older version may refuse addresses that the earlier
+   * incarnation still has, so that incarnation is then removed first.
    */
   async #join(earlier: Incarnation | undefined): Promise<void> {
     try {

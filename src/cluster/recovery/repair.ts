@@ -10,7 +10,7 @@ import { PeerRecovery } from './from-peers/peer-recovery.js'
 import { beginNextIncarnation } from './next-incarnation.js'
 import { othersOf, tlsOf } from './other-nodes.js'
 
-/** This spans several election timeouts, so the other nodes have elected a leader by then if they can. */
+/** How long to look for a leader. It spans several election timeouts. */
 const ELECTION_MS = 5_000
 const RETRY_MS = 500
 
@@ -56,8 +56,8 @@ export async function repair(
 }
 
 /**
- * Peers can't restore a fenced-off node, whose log is intact but wrong, or a damaged identity file, which no
- * other disk has.
+ * Peers can't restore a fenced-off node, whose log is intact but wrong. Nor can they restore the identity
+ * file, which only this disk has.
  */
 function canBeRestored(loss: unknown): boolean {
   return !(loss instanceof FencedOffError || loss instanceof DamagedIdentityError)

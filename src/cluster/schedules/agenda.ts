@@ -21,7 +21,7 @@ export class Agenda {
   readonly #machine: ReadonlyMachine
   readonly #clock: Clock
   readonly #logger: Logger
-  /** The `at` of these deadlines is wall-clock time, not cluster time. */
+  /** The time at which each schedule needs attention, in wall-clock time rather than cluster time. */
   readonly #times = new Deadlines()
   readonly #byName = new Map<string, Deadline>()
   readonly #nameOf = new Map<Deadline, string>()

@@ -18,7 +18,8 @@ export function conditionOf(state: ScheduleReading, schedule: ScheduleEntry, now
   if (isRunning(schedule)) return isHanging(state, schedule, now) ? 'hanging' : 'running'
   if (owesRun(schedule, now)) return 'overdue'
   if (schedule.hasFailed) return 'failed'
-  // A schedule without times needs no host: hosts with their own scheduler disconnect between runs.
+  // A schedule without stored times needs no host, because its hosts use their own scheduler and disconnect
+  // between runs.
   if (schedule.times.length > 0 && hostCountOf(schedule) === 0) return 'noHost'
   return waitingRunOf(schedule) === undefined ? 'ok' : 'due'
 }
@@ -41,8 +42,8 @@ function owesRun(schedule: ScheduleEntry, now: Moment): boolean {
 }
 
 /**
- * True if the current run has delayed the next one for too long. It must also have taken twice as long as
- * every recorded success, because some jobs often outlast their period.
+ * True if the current run has delayed the next run for too long. Some jobs often outlast their period, so the
+ * run must also have taken twice as long as every recorded success.
  */
 function isHanging(state: ScheduleReading, schedule: ScheduleEntry, now: Moment): boolean {
   const { start, everyMs, pending } = schedule.begun!

@@ -38,8 +38,8 @@ export class ScheduleTimes {
   }
 
   /**
-   * The earliest time that has not been made due yet, which may be in the past. Infinite if there is no
-   * expression.
+   * The next time of any expression that the leader has yet to process. It may be in the past, and is
+   * infinite without expressions.
    */
   get nextMs(): number {
     return Math.min(...this.#times.map(({ cron, fromMs }) => cron.after(fromMs)))
@@ -60,8 +60,9 @@ export class ScheduleTimes {
   }
 
   /**
-   * The pending time with all expressions that match it, or undefined unless one of them was added after it
-   * became due. Without this, editing an expression would lose the pending run.
+   * If a newly added expression also matches the pending run's time, returns that time with all matching
+   * expressions, and otherwise undefined. The new expression's hosts can then take the run, so editing an
+   * expression does not lose it.
    */
   get sharedTime(): DueTimes | undefined {
     const { pending } = this.#schedule

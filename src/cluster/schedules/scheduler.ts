@@ -26,14 +26,15 @@ interface SchedulingTerm {
   readonly sinceMs: number
   readonly agenda: Agenda
   /**
-   * One command is in flight at a time, so a backlog of schedules takes turns with the requests of clients.
+   * True while a command is in flight. Only one is, so that a backlog of schedules does not crowd out
+   * clients.
    */
   isProposing: boolean
   /** The wall clock minus this node's monotonic clock, as of the last review of the whole agenda. */
   reviewedOffsetMs: number
   /**
-   * The wall clock minus the monotonic clock, plus `clockLagMs`, as of the last time that the state machine's
-   * clock was set. `NEVER` forces a new setting.
+   * The wall clock's offset from the monotonic clock, plus `clockLagMs`, when the machine's clock was last
+   * set. `NEVER` makes the leader set it again.
    */
   loggedOffsetMs: number
   loggedDoubtMs: number
@@ -69,8 +70,8 @@ export class Scheduler {
   }
 
   /**
-   * Forces a new clock entry if the last entry is old, because a peer counts cluster time from the moment it
-   * applies that entry.
+   * Logs the time again if the last entry is old. A peer that applies that entry only now would take its time
+   * for the present.
    */
   onConnected(): void {
     const { replica } = this.#parts
@@ -101,8 +102,8 @@ export class Scheduler {
     const { replica, clock } = this.#parts
     if (this.#isStopped || !replica.machine.rules.hasSchedules) return
     const leadership = this.#currentLeadership()
-    // A late wakeup means a stall, which the cluster clock has not counted. Log the new time before the
-    // requests that have waited in the sockets.
+    // A late wakeup means that the process stalled, so the cluster time has fallen behind. Log the wall clock
+    // again before the requests that waited in the sockets.
     if (leadership !== undefined && clock.nowMs() - this.#wakeMs > CLOCK_ERROR_MS_MAX)
       leadership.loggedOffsetMs = NEVER
     const sleepMs = Math.min(

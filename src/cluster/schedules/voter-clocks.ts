@@ -24,8 +24,8 @@ export const CLOCK_REPORT_MS = 1_000
 const REPORT_KEPT_MS = 10_000
 
 /**
- * The time of day according to the voters: the median of their clocks, or the earlier of the middle two, so
- * that one wrong clock starts no run early. A delayed report makes a clock seem behind, never ahead.
+ * The time of day according to the voters: the median of their clocks, so that one wrong clock starts no run
+ * early. Of two middle clocks, the earlier counts. A delayed report makes a clock seem behind, never ahead.
  */
 export class VoterClocks {
   readonly #parts: VoterClocksParts
@@ -53,8 +53,8 @@ export class VoterClocks {
 
   /**
    * Returns undefined until a majority has reported.
-   * @param needsAll also wait for every connected voter, because with only two reports a clock that is behind
-   * would win
+   * @param needsAll also wait for every connected voter, because of two clocks the earlier counts, even if it
+   * is wrong
    */
   read(needsAll: boolean): ClockReading | undefined {
     const { self, replica, transport, clock, wallMs } = this.#parts

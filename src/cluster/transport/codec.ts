@@ -63,7 +63,7 @@ export function decodeItems(frame: Uint8Array): PeerItem[] {
 }
 
 /**
- * Like `decodeItems`, but also throws if the peer forwards commands in the name of another node, which would
+ * Like `decodeItems`, but also throws if the peer forwards commands in another node's name. That node would
  * get replies to requests that it never made.
  */
 export function decodeItemsFrom(peer: NodeId, frame: Uint8Array): PeerItem[] {

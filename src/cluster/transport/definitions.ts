@@ -38,10 +38,7 @@ const LOG_START = struct('LogStart', {
   common: { index: [COUNT], term: [COUNT], config: [CONFIGURATION] },
 })
 
-/**
- * Raft messages have numbers below 16, and other items 16 or more, so a Raft message needs no wrapper in a
- * frame.
- */
+/** Raft messages are numbered below 16 and other items from 16, so a frame can mix them without a wrapper. */
 export const MESSAGE = union('Message', '', 'kind', '', {
   request_vote: {
     number: 1,

@@ -41,8 +41,8 @@ export class FrameSocket {
   #timer: Timer
   #isOpen = true
   /**
-   * Silence is counted in pings instead of time, because after this process was frozen, unread frames may
-   * wait in the socket.
+   * The pings sent since anything was last received. Elapsed time would mislead after this process was
+   * frozen, while frames wait unread in the socket.
    */
   #silentPings = 0
   #openPings = 0
@@ -165,8 +165,8 @@ export class FrameSocket {
 }
 
 /**
- * Prefers `reason`, because OpenSSL's message includes its source file names. An error from trying several
- * addresses has only a code.
+ * Describes a socket error. For TLS it uses `reason`, because OpenSSL's `message` includes source file names.
+ * An error from trying several addresses has only a `code`.
  */
 function reasonOf({ reason, message, code }: NodeJS.ErrnoException & { readonly reason?: string }): string {
   return reason === undefined ? message || `connect ${code}` : `TLS: ${reason}`

@@ -89,8 +89,8 @@ export interface HelloRefusal {
  * Returns why the sender of this hello is refused, or undefined if it is accepted.
  *
  * An unknown sender may be accepted, because this node may be joining or may have missed a membership change.
- * A node that has a leader learns of new members from that leader instead, so its log can't mix with that of
- * another cluster of the same name.
+ * A member that follows another leader refuses it, because the sender may belong to another cluster of the
+ * same name.
  *
  * A sender with another founding id is always refused, because its terms, indexes and disk ids are not
  * comparable.
@@ -128,10 +128,7 @@ export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefi
   )
 }
 
-/**
- * True if the sender may know a newer configuration than this node, which has no other leader to learn it
- * from.
- */
+/** True if the sender may know a newer configuration, and this node has no other leader to learn it from. */
 export function mayBeAhead(hello: Hello, { self, peerDirectory }: Receiver): boolean {
   const { addresses, configIndex, commitIndex = configIndex, isLed, leader } = peerDirectory
   const hasOtherLeader = isLed && leader !== hello.from && addresses.has(self)
@@ -139,9 +136,9 @@ export function mayBeAhead(hello: Hello, { self, peerDirectory }: Receiver): boo
 }
 
 /**
- * Refuses a member whose log ends before the index that it had reported as durable (fault 26). The reason is
- * `earlier_copy` unless this node knows another disk id for it, because an emptied disk then looks the same.
- * Call this only when a hello arrives, because later reports may exceed the `lastIndex` of an older hello.
+ * Refuses a member whose log ends before the index that it had reported as durable (fault 26). Its disk is an
+ * earlier copy, or another disk if the id differs from the known one. Call this only when a hello arrives,
+ * because later reports may exceed that hello's `lastIndex`.
  */
 export function rollback(
   { from, disk, lastIndex }: Hello,
@@ -202,9 +199,9 @@ function refused(reason: string): HelloRefusal {
 }
 
 /**
- * Refuses a sender whose disk is not the known one (fault 17), or whose node has rejoined as a later
- * incarnation. In the second case, a sender with a log runs on an old copy (fault 26). It is told
- * `earlier_copy`, because its own log confirms its disk id and it would ignore `other_disk`.
+ * Refuses a sender whose disk is not the known one (fault 17), or that runs on a copy from before its node
+ * rejoined (fault 26). Such a copy is told `earlier_copy`. It would ignore `other_disk`, because its own log
+ * confirms its disk id.
  */
 function lostDisk(
   { from, disk, lastIndex }: Hello,

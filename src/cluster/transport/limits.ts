@@ -2,10 +2,7 @@
 
 /** A frame takes no more items once it has reached this size. A single item always fits. */
 export const FRAME_BYTES = 1024 * 1024
-/**
- * The most that is buffered for one peer, including the frame in progress. Further items are dropped, and
- * Raft sends them again.
- */
+/** The most that is buffered for one peer, including the frame in progress. Further items are dropped. */
 export const BUFFER_BYTES_MAX = 16 * 1024 * 1024
 /** A frame can hold a full buffer, plus its own overhead. */
 export const FRAME_BYTES_MAX = BUFFER_BYTES_MAX + 1024
@@ -16,7 +13,7 @@ export const ANSWER_BYTES_MAX = 4 * 1024
 export const PING_MS = 2_500
 /** A connection on which nothing arrives for this many pings is closed. */
 export const SILENT_PINGS_MAX = 3
-/** The limit on pongs that wait to be written, as they do behind a large frame on a slow link. */
+/** The most pongs that may wait to be written. They pile up behind a large frame on a slow link. */
 export const OPEN_PINGS_MAX = 24
 /** How long a closing connection stays open, so that the other end can read the reason. */
 export const LINGER_MS = 1_000

@@ -13,8 +13,8 @@ export interface PeerLinkOptions {
   readonly peer: NodeId
   readonly address: string
   /**
-   * The peer's address in the configuration file, which is tried in turn with `address`. If most nodes have
-   * moved, they must find each other before a new address can be committed.
+   * The peer's address in the configuration file, which is tried in turn with `address`. Without it, nodes
+   * that have all moved could not find each other to commit their new addresses.
    */
   readonly configured: string | undefined
   readonly dial: (address: string) => Dial

@@ -30,12 +30,13 @@ export interface PeerListenerOptions {
   readonly onItem: (from: NodeId, item: PeerItem) => void
   readonly onHello: (hello: Hello, isAccepted: boolean) => void
   /**
-   * Saves the peer's disk id. The peer is accepted when the promise resolves, or at once if there is none.
+   * Saves the peer's disk id. The peer is accepted when the promise resolves, or at once if undefined is
+   * returned.
    */
   readonly remember: (hello: Hello) => Promise<void> | undefined
   /**
-   * Called when a peer has been accepted. `onGone` follows when its connection ends, unless it has opened a
-   * newer one.
+   * Called when a peer has been accepted. `onGone` follows when its connection ends, unless the peer has
+   * opened a newer one.
    */
   readonly onGreeted: (hello: Hello) => void
   readonly onRoundTrip: (peer: NodeId, tookMs: number) => void

@@ -42,7 +42,7 @@ export class PeerTable<L extends OutboundLink> {
   readonly #links = new Map<NodeId, L>()
   readonly #inbound = new Map<NodeId, Hello>()
   /**
-   * Each peer that is to be disconnected has its own timer, so that later changes of the members do not
+   * The timers that disconnect removed peers. Each peer has its own, so that later membership changes do not
    * postpone it.
    */
   readonly #removals = new Map<NodeId, Timer>()
@@ -172,8 +172,8 @@ export class PeerTable<L extends OutboundLink> {
   }
 
   /**
-   * Returns why an accepted peer would be refused now. A peer that was accepted for its newer configuration
-   * may stay even after this node has found a leader, unless it was removed.
+   * Returns why an accepted peer would be refused now. Having found a leader since is no reason, so the check
+   * pretends that there is none.
    */
   #refusalOf(peer: NodeId): HelloRefusal | undefined {
     const hello = this.#inbound.get(peer)

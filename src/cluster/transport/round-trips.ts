@@ -3,8 +3,8 @@ import type { Logger } from '../../platform/log/logger.js'
 import { memberName } from '../../platform/member-id.js'
 
 /**
- * A warning is logged after this many slow pings in a row, which take half a minute. Fewer may be due to a
- * stall or a snapshot.
+ * A warning is logged after this many slow pings in a row (half a minute). Fewer may be due to a stall or a
+ * snapshot.
  */
 export const SLOW_IN_A_ROW = 12
 

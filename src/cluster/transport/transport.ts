@@ -67,7 +67,7 @@ export interface PeerHandlers {
 
 /**
  * The connections to peers. Every node connects to every other, and sends items on the connection that it has
- * opened itself. `update` sets the members, before `start` and whenever they change.
+ * opened itself. Call `update` before `start`, and whenever the members change.
  */
 export class PeerTransport implements Transport {
   readonly #options: TransportOptions

@@ -7,7 +7,10 @@ import type { ServedClients } from '../served-clients.js'
 import type { ServiceContext } from '../service-context.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
 
-/** A long wait is split up, because a timer can't exceed 24 days and the wall clock may be set meanwhile. */
+/**
+ * The longest timer for a token's expiry. Longer waits are split up, because timers overflow after 24 days
+ * and the wall clock may change.
+ */
 const TIMER_MS_MAX = 60 * 60 * 1_000
 
 export interface CredentialRules {
@@ -56,8 +59,8 @@ function needsStaticToken([kind]: ShownCredential): boolean {
 }
 
 /**
- * A node that may be behind refuses with `NO_LEADER`, because most clients treat `UNAUTHENTICATED` as final
- * and lose their locks.
+ * Returns the refusal of an unknown token. A node that may be behind says `NO_LEADER`, because most clients
+ * treat `UNAUTHENTICATED` as final and lose their locks.
  */
 function unknownToken({ isUpToDate }: ServedClients, message: string): RefusalError {
   if (isUpToDate) return unauthenticated(message)
@@ -66,8 +69,8 @@ function unknownToken({ isUpToDate }: ServedClients, message: string): RefusalEr
 }
 
 /**
- * When a JWT expires, calls `halt` at once, and `end` in a queued step of `connection`, because many streams
- * may share the token. Returns a function that cancels both, or undefined for other credentials.
+ * When a JWT expires, calls `halt` at once, and `end` later from the reply queue, because many streams may
+ * share the token. Returns a function that cancels both, or undefined for other credentials.
  */
 export function atExpiry(
   context: Pick<ServiceContext, 'clock' | 'replyQueue'>,

@@ -3,10 +3,7 @@ import type { ClientIdentity } from './client-identity.js'
 import type { Permission } from './permissions.js'
 
 export interface ConnectedClient {
-  /**
-   * Callers on the same connection share that connection's turns in the work queues. See also
-   * `UserConnection`.
-   */
+  /** Identifies the connection. The work queues share time fairly among connections: see `UserConnection`. */
   readonly connection: unknown
   readonly principal: ClientIdentity
   /** Undefined if this node has no audit log. */
@@ -26,15 +23,15 @@ export interface ConnectedClient {
 export interface Caller extends ConnectedClient {
   readonly permission: Permission
   /**
-   * Extends the call's total wait to this long if the node has a leader when the normal time limit expires.
-   * The extension ends early if this node falls behind the cluster's commits.
+   * A longer time limit, which applies if the node has a leader when the normal limit expires. It ends early
+   * if this node falls behind the cluster's commits.
    */
   readonly slowCommitMs?: number
 }
 
 /**
- * Like `onGone`, but returns a function that removes `action`. A client can keep its call open after the
- * response, and `action` would then keep the call's data in memory.
+ * Like `onGone`, but returns a function that removes `action`. Without that removal, a client that keeps its
+ * call open after the response would keep the call's data in memory.
  */
 export function listenWhileWaiting(client: Pick<ConnectedClient, 'onGone'>, action: () => void): () => void {
   const listener: { action?: (() => void) | undefined } = { action }

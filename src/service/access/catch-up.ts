@@ -31,8 +31,8 @@ export const EMPTY_NODE = new RefusalError(
 )
 
 /**
- * Holds calls back after a start, until the node's first confirmed read. Before that, the node may have
- * missed revocations and changes of the access policy.
+ * Holds calls back after a start, until the node's first linearizable read succeeds. Before that, the node
+ * may have missed revocations and changes of the access policy.
  */
 export class CatchUp {
   readonly #context: Pick<ServiceContext, 'replica' | 'clock'>

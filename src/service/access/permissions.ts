@@ -5,14 +5,14 @@ import type { ServiceContext } from '../service-context.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 
 /**
- * What a call requires: a permission on a name ('' if no name is involved), or any role at all. Some calls
- * accept an open session instead, because a holder may have lost its last role.
+ * What a call requires: a permission on a name ('' if none is involved), or any role. Some calls also accept
+ * an open session, because a lock's holder may have lost its last role.
  */
 type Need = readonly [verb: PolicyVerb, name: string] | 'a role' | 'a role or a session'
 
 /**
- * What each call requires. `in the log` means that the state machine decides when it applies the command.
- * Other calls are checked against the state that they read or change.
+ * What each call requires. `in the log` means that the state machine checks the permission when it applies
+ * the command. For other calls, this node checks it.
  */
 const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>) => Need) } = {
   openSession: 'in the log',
@@ -54,8 +54,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   // A policy is also checked before it is proposed, because it is large, and refused commands stay in the
   // log.
   setAccessPolicy: () => ['admin', ''],
-  // The permission `force` is not enough, because it can be denied for some of the names that the session
-  // holds.
+  // This needs `admin`, because `force` may be denied for some of the names that the session holds.
   endSession: () => ['admin', ''],
   setResultQuota: () => ['admin', ''],
   // Only an administrator sees other users.
@@ -121,7 +120,7 @@ export class Permission {
     if (refused !== undefined) throw RefusalError.of(refused)
   }
 
-  /** Call this before sending a response, so that a handler that forgets `check` can't reply. */
+  /** Throws if the handler has forgotten to call `check`. Call this before sending a response. */
   assertChecked(): void {
     if (!this.#isChecked) throw new Error('this call has not checked its permission')
   }

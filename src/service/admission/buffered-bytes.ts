@@ -40,7 +40,7 @@ export class StreamBuffer {
 
   /**
    * True if this stream is full and the whole node has no room left. Notices and delayed grants can cause
-   * that, because they need no credit.
+   * that, because backpressure does not stop them.
    */
   get isOverflowing(): boolean {
     return this.isFull && this.#share.pool.isExhausted

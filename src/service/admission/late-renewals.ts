@@ -7,8 +7,8 @@ import type { Replica } from '../../replica/replica.js'
 const PART_LEFT = 1 / 3
 
 /**
- * Counts the renewals that reach this node late. They warn that a client, the network or this node is slow
- * enough to lose sessions soon.
+ * Counts the renewals that reach this node late. They show that a slow client, network or node may soon cause
+ * sessions to expire.
  */
 export class LateRenewals {
   readonly #replica: Pick<Replica, 'machine' | 'clusterNow'>

@@ -1,6 +1,6 @@
 /**
- * A node that is short of room refuses to begin a `once`, but lets a running one finish. Otherwise its
- * outcome would become unknown.
+ * A node that is short of memory or disk space refuses to begin a `once`. It lets a running one finish,
+ * because that work's outcome would otherwise become unknown.
  */
 import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'

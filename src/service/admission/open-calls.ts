@@ -9,7 +9,7 @@ export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
   readonly #queue: WorkQueue
   readonly #all = new Set<Call>()
   /**
-   * The refusals that wait for their step. Each call has at most one, because a client can cause refusals
+   * The refusals that are yet to be sent. Each call has at most one, because a client can cause refusals
    * faster than they are sent.
    */
   readonly #refusals = new Map<Call, RefusalError>()

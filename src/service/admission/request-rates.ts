@@ -19,8 +19,8 @@ export class RequestRates {
   }
 
   /**
-   * Counts the request, or returns `BUSY` if it exceeds the user's quota. A refused swap that stands for
-   * several `requests` is not counted in `refused`, because they are then sent one by one.
+   * Counts the request, or returns `BUSY` if it exceeds the user's quota. A swap that combines several
+   * `requests` does not add to `refused`, because they are then retried one by one.
    */
   refusalOf(name: AnyMethod, principal: ClientIdentity, request?: object): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access

@@ -19,9 +19,9 @@ const UNKNOWN_TIME = refuse(
 )
 
 /**
- * Checks the cron expression or the due time in a command. An unauthorized request skips the check, so it
- * costs no search and reveals nothing, and is left for the machine to refuse. This node must not refuse it,
- * because its policy may be outdated, and a copy may already be in the log (P5).
+ * Checks the cron expression or the due time in a command. An unauthorized request is not checked, which
+ * would cost time and reveal the schedule. It is left for the machine to refuse, because this node's policy
+ * may be outdated, and a copy may already be in the log (P5).
  */
 export function scheduleRefusal(
   command: Command,
@@ -60,8 +60,8 @@ function checkExpression(
 }
 
 /**
- * Refuses a time at which the schedule was never due. A mistyped time would give the run new `once` keys, so
- * it would repeat what the failed run has done.
+ * Refuses to repeat a time at which the schedule was never due. With a mistyped time, the run would get new
+ * `once` keys, and redo work that the failed run has finished.
  */
 function checkEarlierTime({ name, dueMs }: RunSchedule, machine: ReadonlyMachine): Refused | undefined {
   const schedule = machine.schedules.get(name)

@@ -8,8 +8,8 @@ import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 
 /**
- * Users with fewer than `sessions` sessions may exceed the budget by `part`, so that no other user can lock
- * out an operator.
+ * Users with fewer than `sessions` sessions may exceed the budget by the fraction `part`, so that a heavy
+ * user can't lock out an operator.
  */
 const SPARE = { sessions: 16, part: 1 / 10 } as const
 
@@ -18,9 +18,8 @@ interface SessionReservation extends ReplyListener, Linked<SessionReservation> {
 }
 
 /**
- * Limits the renewals per second that all sessions and leases of the cluster need, because after a failover
- * one node may serve them all. Only new sessions are refused. A node does not see those that other nodes are
- * still opening.
+ * Limits the renewals per second of the whole cluster, because after a failover one node may serve them all.
+ * Only new sessions and leases are refused. Those that other nodes are still opening are not counted.
  */
 export class SessionBudget {
   readonly #replica: Pick<Replica, 'machine'>

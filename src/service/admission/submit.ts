@@ -9,9 +9,9 @@ import { finishesWork, takesNewKey, withinMemory } from './once-steps.js'
 import { reservedNameRefusal } from './reserved-names.js'
 
 /**
- * Proposes a command, or returns a refusal. Lack of room is always `BUSY`, which invites a retry, because the
- * command may be a copy of one that is already in the log. With `waitMsMax`, a renewal may bypass the log,
- * and wait that long to be batched with others.
+ * Proposes a command, or returns a refusal. A shortage yields `BUSY` rather than a final refusal, because an
+ * earlier copy of the command may already be in the log. With `waitMsMax`, a renewal may bypass the log, and
+ * wait that long to be batched.
  */
 export function submit(
   {

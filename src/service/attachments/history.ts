@@ -4,8 +4,8 @@ import { Listeners } from './listeners.js'
 
 export const CHANGES_MAX = 8_192
 /**
- * Limits the characters of data in the history, with four for each permit number. No quota counts this data,
- * and updates of a single claim can fill the history.
+ * The most characters of claim data in the history; a permit number counts as four. No quota covers the
+ * history, which updates of a single claim can fill.
  */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
 
@@ -27,9 +27,8 @@ export class ChangeHistory {
   onHalfReplaced: () => void = () => undefined
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
   /**
-   * The hash of each name in the ring, because comparing a long name with all of them would take 4 ms. A name
-   * is hashed when it is added, within the budget of its log entry, because hashing all at once would take 60
-   * ms.
+   * The hash of each name in the ring, because comparing a long name with all the names would take 4 ms. Each
+   * is hashed when added, because hashing all at once would take 60 ms.
    */
   readonly #hashes = new Int32Array(CHANGES_MAX)
   readonly #hashSeed: number

@@ -2,12 +2,9 @@ import { LinearHashMap } from '../../collections/linear-hash-map.js'
 import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Notice, SessionId, Token } from '../../machine/commands/command.js'
 
-/**
- * Beyond this many requests, those of the longest-inactive sessions are forgotten, which includes sessions
- * that have ended.
- */
+/** The most release requests that are kept. Those of the longest-inactive sessions are forgotten first. */
 const REQUESTS_MAX = 10_000
-/** A reply carries at most this many requests. Holders renew often, so the rest follow soon. */
+/** A reply carries at most this many release requests. The rest follow with later renewals. */
 const REQUESTS_PER_REPLY_MAX = 64
 /** Limits the cleanup in one renewal, because forgetting 10,000 requests at once takes up to 25 ms. */
 export const FORGOTTEN_PER_REPLY_MAX = 1_000
@@ -58,9 +55,8 @@ export class ReleaseRequests {
   }
 
   /**
-   * Returns the requests for one reply, for claims that are still held. If there are more, later calls return
-   * them in rotation. Requests for other claims are forgotten, and the scan stops after
-   * `FORGOTTEN_PER_REPLY_MAX` of those.
+   * Returns one reply's worth of requests for claims that are still held. Later calls return the rest in
+   * rotation. Requests for claims that have ended are forgotten, at most `FORGOTTEN_PER_REPLY_MAX` per call.
    */
   next(session: SessionId, isHeld: (token: Token) => boolean): readonly Notice[] {
     const asked = this.#bySession.get(String(session))

@@ -8,8 +8,8 @@ const CLIENTS_MAX = 64
 const OTHERS = '(others)'
 
 /**
- * Limits how many attempts without effect are recorded. Otherwise a client could push everything else out of
- * the audit log.
+ * Limits how many refused calls are recorded, so that a client can't push everything else out of the audit
+ * log.
  */
 export class AttemptLimit {
   readonly #clock: Clock

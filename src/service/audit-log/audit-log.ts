@@ -5,11 +5,11 @@ import type { AuditFiles } from './audit-files.js'
 import { recordOf } from './chain.js'
 
 /**
- * The most characters of records that may wait to be written. Further records are dropped. Routine records
- * have a lower limit, because any client can cause them.
+ * The most characters that may wait to be written before records are dropped. Routine records have a lower
+ * limit, because any client can cause them.
  */
 const WAITING_LENGTH_MAX = { routine: 4 * 1024 * 1024, important: 5 * 1024 * 1024 } as const
-/** The estimated characters that a value and its field name take in a record, in addition to its text. */
+/** The estimated overhead of one value in a record, in characters, including its field name. */
 const VALUE_LENGTH = 16
 /** The characters written in one batch. Encoding and hashing this much takes a few milliseconds. */
 const BATCH_LENGTH = 64 * 1024

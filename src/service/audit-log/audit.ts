@@ -25,8 +25,8 @@ export interface EndAudit {
   /** Call this once, when the call has ended. `response` is the call's response message, encoded or not. */
   (result: AuditedResult, response?: unknown): void
   /**
-   * Call this when the request begins to wait as `claim`. The record then shares the claim's names instead of
-   * keeping the request's copy, which no memory limit counts.
+   * Call this when the request begins to wait as `claim`. The record then uses the claim's names, which frees
+   * the request's copy of them.
    */
   readonly onQueued: (claim: ClaimId) => void
 }
@@ -37,15 +37,15 @@ export interface EndAudit {
 export type BeginAudit = (method: AuditedMethod, request: object, session?: SessionCredentials) => EndAudit
 
 /**
- * Interventions and calls refused for lack of permission are always recorded. `all` adds every operation that
- * changes a lock.
+ * Both settings record interventions, and calls refused for lack of permission. `all` adds the operations
+ * that change a lock.
  */
 export type AuditedOperations = 'interventions' | 'all'
 
 /**
- * When each call is recorded. An intervention, shown here by the permission that it needs, is always
- * recorded. `with all` needs the setting `operations: all`. Any call is recorded if it is refused for lack of
- * permission.
+ * When each call is recorded. A permission marks an intervention, which is recorded with either setting.
+ * `with all` needs `operations: all`. Any call is recorded if it is refused for lack of permission, subject
+ * to `AttemptLimit`.
  */
 const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if refused' } = {
   attach: 'if refused',
@@ -122,7 +122,7 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
 
 /**
  * The request fields that are recorded, unless they have their default value. Other fields may be secret or
- * large. List a text field only if a value longer than a name makes the call fail: see `isTooLarge`.
+ * large. A text field listed here must be limited to the length of a name, which `isTooLarge` assumes.
  */
 const REQUEST_FIELDS = [
   'steal',
@@ -199,7 +199,7 @@ export class Audit {
   readonly #log: Pick<AuditLog, 'record'>
   readonly #recordsAll: boolean
   readonly #attempts: AttemptLimit
-  /** The entries up to this index are skipped, because an earlier process has recorded them. */
+  /** Entries up to this index are skipped, because an earlier process may have recorded them. */
   readonly #replayedIndex: number
 
   constructor(context: ServiceContext, log: Pick<AuditLog, 'record'>, operations: AuditedOperations) {
@@ -257,9 +257,9 @@ export class Audit {
   }
 
   /**
-   * Returns a function that gives the session of a call. It is looked up now, because it may end before the
-   * call does, and again later if this node lags. The key is checked, so that a client can't put another's
-   * session into the log. For `owner`, see `boundKey`.
+   * Returns a function that gives the session of a call. The lookup happens now, because the session may end
+   * before the call, and again later if it finds nothing. The key is checked, so that a client can't
+   * attribute its call to another's session. For `owner`, see `boundKey`.
    */
   #sessionOf(shown: SessionCredentials | undefined, owner: string): AuditedCall['session'] {
     if (shown === undefined) return () => undefined
@@ -273,8 +273,8 @@ export class Audit {
   }
 
   /**
-   * False if the call is certain to be refused, as too large or not permitted, even though the client has not
-   * seen a reply.
+   * False if a call whose outcome is unknown is certain to be refused, because it is too large or not
+   * permitted.
    */
   #mayBePerformed(
     { client, method, details, policy }: AuditedCall,
@@ -333,8 +333,8 @@ function decoded(method: AuditedMethod, response: unknown): object {
 }
 
 /**
- * Checks sizes, because a call may end before it has been validated. Only lengths are checked: this runs
- * hundreds of times in a turn, and a search for unprintable characters takes 0.3 ms per claim.
+ * True if validation would refuse the call for its size. Only lengths are checked, because full validation
+ * takes 0.3 ms per claim, and hundreds of calls may end at once.
  */
 function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: number): boolean {
   const isTooLong = (value: unknown): boolean =>
@@ -345,7 +345,7 @@ function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: numb
 function shortened(details: object): object {
   const text = JSON.stringify(details)
   if (text.length <= REFUSED_DETAILS_MAX) return details
-  // This makes a copy, because a slice would keep the whole text in memory until the line is written.
+  // Copy the slice, which would otherwise keep the whole text in memory until the line is written.
   return { incomplete: structuredClone(text.slice(0, REFUSED_DETAILS_MAX)) }
 }
 

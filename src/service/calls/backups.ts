@@ -90,8 +90,8 @@ export class Backups {
   }
 
   /**
-   * Turns a failure to read the checkpoint into `BUSY`, which sends the client to another node. The
-   * checkpoint may be unreadable, or replaced by a peer's snapshot.
+   * Turns a failure to read the checkpoint into `BUSY`, which sends the client to another node. A peer's
+   * snapshot may have replaced the checkpoint.
    */
   async #unlessUnreadable<T>(work: Promise<T>): Promise<T> {
     try {

@@ -52,8 +52,8 @@ export class BatchedRenewals {
   }
 
   /**
-   * Gives the sessions the current roles of the caller's credential, as `KeepAlive` does. After the renewal,
-   * this node knows all of them.
+   * Gives the sessions the current roles of the caller's credential, as `KeepAlive` does. Call it after the
+   * renewal, when this node knows all the sessions.
    */
   async #updateRoles(sessions: readonly SessionCredentials[], caller: Caller): Promise<void> {
     const { replica } = this.#servedClients.context

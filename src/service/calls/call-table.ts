@@ -164,7 +164,7 @@ async function endedWith<T>(end: EndAudit, perform: () => Promise<T>): Promise<T
   }
 }
 
-/** The request fields that hold a name or a prefix. `user` holds a client's name, which is never longer. */
+/** The request fields that are limited to the length of a name. */
 const NAME_FIELDS = ['name', 'prefix', 'after', 'resource', 'user'] as const
 
 /**

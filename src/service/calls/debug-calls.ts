@@ -16,7 +16,7 @@ export type Diagnose = (profileMs: number, signal: AbortSignal) => Promise<GetDi
 
 /**
  * Handles the calls that debug this node. They must work without a leader, so they are checked against this
- * node's own access policy. If that policy may be outdated, a client with a name needs `admin`.
+ * node's possibly outdated access policy: see `#checkIfBehind`.
  */
 export class DebugCalls {
   readonly #servedClients: ServedClients
@@ -65,8 +65,7 @@ export class DebugCalls {
       )
       const diagnostics = await this.#diagnose(profileMs, end.signal)
       end.signal.throwIfAborted()
-      // Encode the response before another call may collect, because only encoded responses count towards the
-      // port's limits.
+      // Encode before admitting the next call, because memory limits count only encoded responses.
       const { readQueue } = this.#servedClients.context
       return await encodedInStep(readQueue, caller, LockkeeperService.getDiagnostics, () => diagnostics)
     } finally {

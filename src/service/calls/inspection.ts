@@ -35,7 +35,10 @@ import type { ServedClients } from '../served-clients.js'
 import { encodedPage, pageSizeOf } from './pages.js'
 
 const CLOCK_DIFFERENCE_MS_MAX = 10_000
-/** Converting this many permit numbers to JSON takes as long as converting one name. */
+/**
+ * This many permit numbers count as one item of a page, because they take as long to convert to JSON as one
+ * name.
+ */
 const PERMITS_PER_ITEM = 32
 /**
  * A claim counts as at least this many items of a page. It has many fields to encode, and slow pages make a
@@ -218,7 +221,7 @@ export class Inspection {
       pageIn,
       (views, hasMore) => {
         const { rules } = this.#servedClients.context.replica.machine.access
-        // `hidden` is set only in the last part of an encoded page, which has no names.
+        // `encodedPage` ends each page with a part that has no names. Only that part sets `hidden`.
         const hidden = HIDDEN[views.length === 0 ? rules.hiddenFrom(caller.principal, prefix) : 'none']
         return ListNamesResponse.encode({
           names: views.map((view) => this.#nameState(view, caller)),

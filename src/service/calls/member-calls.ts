@@ -25,7 +25,7 @@ import { TimedCall } from '../requests/timed-call.js'
 import type { ServedClients } from '../served-clients.js'
 import { revokeWithRemoval } from './revocation-calls.js'
 
-/** How long a call without a deadline waits for its change. */
+/** The longest that a call waits for its change. */
 const CHANGE_TIMEOUT_MS = 60_000
 
 export class MemberCalls {
@@ -133,9 +133,9 @@ export class MemberCalls {
   }
 
   /**
-   * Checks the permission, and makes the change. Without access control, the leader skips the confirmed read,
-   * so that members can be changed when nothing else works. A follower may not know yet that access control
-   * is on.
+   * Checks the permission after a linearizable read, and makes the change. Without access control, the leader
+   * skips the read, so that members can be changed when nothing else works. A follower can't skip it, because
+   * it may not know yet that access control is on.
    */
   async #change<T>(caller: Caller, change: () => Promise<T>): Promise<T> {
     const { machine, status } = this.#servedClients.context.replica

@@ -2,15 +2,16 @@ import type { ViewPage } from '../../machine/inspection/views.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
 /**
- * The most items in a page, counting the names of their claims. A full page takes a few milliseconds to make.
+ * The most items in a page, where a large entry counts as several. A full page takes a few milliseconds to
+ * make.
  */
 const ITEMS_MAX = 1_000
 const PAGE_SIZE_DEFAULT = 100
 
 /**
- * Encodes as much of the page as fits into a message, and at least one item. Each item is encoded as a
- * response of its own, and protobuf merges the concatenated parts. `itemsIn` returns how many extra items one
- * counts as, including hidden names, which take no bytes but need a permission check.
+ * Encodes as much of the page as fits into a message, and at least one entry. Each entry is encoded as a
+ * response of its own, and protobuf merges the concatenated parts. `itemsIn` returns how many extra items an
+ * entry counts as against `ITEMS_MAX`.
  */
 export function encodedPage<View>(
   page: ViewPage<View>,

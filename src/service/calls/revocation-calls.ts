@@ -74,7 +74,8 @@ export class RevocationCalls {
 
 /**
  * Revokes the certificates of a member that is about to be removed. The revocation takes effect only with the
- * removal, so no crash can separate the two. With `rejoins`, it undoes an earlier revocation instead.
+ * removal, so a crash between the two steps is harmless. With `rejoins`, undoes an earlier revocation
+ * instead.
  */
 export async function revokeWithRemoval(
   servedClients: ServedClients,

@@ -10,7 +10,7 @@ import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import { encodedPage, pageSizeOf } from './pages.js'
 
-/** Computing the next time of one expression takes as long as encoding this many runs. */
+/** A cron expression counts as this many items of a page, because computing its next time is slow. */
 const ITEMS_PER_TIME = 10
 
 interface SchedulesPage extends ViewPage<ScheduleEntry> {

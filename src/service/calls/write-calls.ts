@@ -89,7 +89,7 @@ export class WriteCalls {
     return LockkeeperService.setResultQuota.responseSerialize({})
   }
 
-  /** Needs no confirmed read, because `PolicyRequests` has already made one. */
+  /** Needs no linearizable read, because `PolicyRequests` has already made one. */
   async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {
     caller.permission.check()
     const by = principalOf(caller.principal)

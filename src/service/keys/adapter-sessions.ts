@@ -56,9 +56,9 @@ export class AdapterSessions {
       for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
         if (!this.#isOpen(session)) await beforeProposing(this.#open(session, caller))
         const leftMs = checkTimeLeft(write, clock)
-        // `machine.at` is recent, because the leader logs its time about every 300 ms while an adapter
-        // session is open. An older time only shortens the limit. Retries keep the first deadline, because
-        // the clock of a suspended host may have stood still.
+        // The deadline in cluster time. While an adapter session is open, `machine.at` lags by up to about
+        // 300 ms, which only makes the deadline earlier. Retries keep the first deadline, because a suspended
+        // host's clock may have stood still.
         notAfter ??= replica.machine.at + leftMs
         const reply = await this.#attempt(session, caller, (numbers) => make(numbers, notAfter))
         if (reply.kind === 'refused' && reply.code === 'TIMEOUT') throw LATE_WRITE

@@ -120,8 +120,8 @@ export class KeyReads {
   }
 
   /**
-   * True if the watch can skip the confirmed read. A node without a leader must send the client elsewhere,
-   * and an outdated access policy could refuse it wrongly.
+   * True if the watch can skip the linearizable read. It can't without a leader, because the client must be
+   * sent elsewhere, or with access control, because this node's policy may be outdated.
    */
   #mayWatchAtOnce({ fromRevision = 0 }: WatchKeysRequest): boolean {
     const { machine, status } = this.#servedClients.context.replica
@@ -144,8 +144,8 @@ export class KeyReads {
   }
 
   /**
-   * Encodes the result of a query. A `guess` never omits a key for lack of permission, because the policy may
-   * be outdated.
+   * Encodes the result of a query. A `guess`, which is a possibly stale read, never omits a key for lack of
+   * permission.
    */
   #encoded(query: KeysQuery, { principal }: Caller, use: 'guess' | 'read' | 'watch'): Buffer {
     const { replica } = this.#servedClients.context

@@ -25,8 +25,8 @@ const LEASE_ID = /^-?[1-9]\d{0,18}$/
  */
 const SLOW_RENEWAL_SHARE = 0.45
 /**
- * A steady lease has no deadline in the log. It has at least this fraction of its TTL left, because with less
- * the leader would log one.
+ * The least fraction of its TTL that a steady lease (one whose renewals bypass the log) has left. With less,
+ * the leader would log a deadline for it.
  */
 const STEADY_SHARE_MIN = 1 / 2
 
@@ -78,8 +78,8 @@ export class Leases {
   }
 
   /**
-   * The command needs no deadline, because it names the session: a late copy can't revoke a new lease with
-   * the same id.
+   * The command carries no deadline, because it names the session rather than the lease: a late copy can't
+   * revoke a new lease with the same id.
    */
   readonly revokeLease = (request: LeaseRequest & TimedWrite, caller: Caller): Promise<Buffer> =>
     this.#perform('closeSession', request, caller)
@@ -124,7 +124,7 @@ export class Leases {
     const known = this.#open(lease)
     const isOwn = known?.principal.name === caller.principal.name
     if (isOwn && (await this.#isPerformed(op, known, caller))) return this.#encoded(lease, known.ttlMs)
-    // If the attempt above went through the log, its reply has already brought this node up to date.
+    // If `isOwn`, the refused attempt above has already brought this node up to date.
     if (!isOwn) await this.#reads.confirm(caller)
     const session = this.#own(lease, caller)
     const isOther = session !== undefined && !(isOwn && session.id === known.id)

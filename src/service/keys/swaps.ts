@@ -24,8 +24,8 @@ const encoded = KEY_CALLS.swap.responseSerialize
 const NOT_TRIED: SwapResponse = { outcome: 'changed', revision: 0, keys: [] }
 
 /**
- * Handles the call `swap`. A swap that would fail is answered by a confirmed read, so clients that poll write
- * nothing to the log.
+ * Handles the call `swap`. A swap that would fail is answered by a linearizable read, so clients that poll
+ * write nothing to the log.
  */
 export class Swaps {
   readonly #servedClients: ServedClients
@@ -103,8 +103,8 @@ export class Swaps {
   }
 
   /**
-   * True if the step creates a key whose TTL has passed. The swap's own log entry may be the one that expires
-   * the key.
+   * True if the step creates a key that still exists although its TTL has passed. The swap's own log entry
+   * may expire that key.
    */
   #mayBeFreeSoon(step: KeyStep): boolean {
     const { replica } = this.#servedClients.context
@@ -112,7 +112,7 @@ export class Swaps {
     return view !== undefined && view.expiresAt <= replica.clusterNow()
   }
 
-  /** Returns the response if the confirmed state decides it, or `NOTHING` if the swap must be proposed. */
+  /** Returns the response if up-to-date local state decides it, or `NOTHING` if the swap must be proposed. */
   #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
     const { machine } = this.#servedClients.context.replica
     const denied = this.#refusalOf(steps, caller)
@@ -132,10 +132,7 @@ export class Swaps {
     return { outcome: 'changed', revision, keys }
   }
 
-  /**
-   * Begins an audit record for each write to another user's key, which counts as an intervention. This node's
-   * keys are at the revisions that the swap expects.
-   */
+  /** Begins an audit record for each write to another user's key, which counts as an intervention. */
   #auditForced(steps: readonly KeyStep[], note: string, { audit, principal }: Caller): EndAudit[] {
     if (audit === undefined) return []
     const { keys } = this.#servedClients.context.replica.machine

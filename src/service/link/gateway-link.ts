@@ -32,8 +32,8 @@ export interface GatewayLinkOptions {
 
 const LOADING = new RefusalError('NO_LEADER', 'this node loads its data, or is being repaired by its peers')
 /**
- * Less credit than this is sent only along with other frames, because no connection can be waiting for so
- * little.
+ * Smaller amounts of credit wait to be sent with other frames. Every connection's share is at least this
+ * large, so none stalls meanwhile.
  */
 const URGENT_CREDIT = Math.min(...Object.values(NODE_LIMITS.credit).map(({ shareBytesMin }) => shareBytesMin))
 
@@ -49,7 +49,7 @@ export class GatewayLink implements CallLink {
   /** The calls that wait until the gateway has read more. Undefined while it keeps up. */
   #blocked: LinkedCall[] | undefined
   #pausedQueue: WorkQueue | undefined
-  /** The account and the weight of the next frame. */
+  /** The credit account of the next frame, and how much credit that frame uses. */
   #account = 0
   #weight = 0
   #isClosed = false
@@ -145,7 +145,7 @@ export class GatewayLink implements CallLink {
     else server.open(call, start)
   }
 
-  /** Runs `action` in a turn of the call's connection, unless the call is over by then. */
+  /** Runs `action` in a queued step of the call's connection, unless the call is over by then. */
   #inTurn(
     purpose: CallPurpose,
     call: LinkedCall | undefined,

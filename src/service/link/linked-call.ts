@@ -68,7 +68,7 @@ export class LinkedCall {
   }
 
   /**
-   * Stops the work for the call. Without `refusal` the client has left, and with one it is sent that refusal.
+   * Stops the work for the call, and sends `refusal` to the client. Omit `refusal` if the client has left.
    */
   cancel(refusal?: RefusalError): void {
     const actions = this.#onGone
@@ -85,8 +85,8 @@ export class LinkedCall {
   }
 
   /**
-   * Returns the credit of a call that begins a long wait. From then on, only the limits on the number of
-   * calls count it.
+   * Returns the flow-control credit of a call that begins a long wait, so that its connection can send more
+   * requests.
    */
   returnCredit(): void {
     this.#charge?.release()

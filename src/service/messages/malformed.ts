@@ -7,14 +7,14 @@ import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RequestReader } from '../../protocol/request-reader.js'
 
 /**
- * Derived from the size limit of a policy in JSON, where every field except a user's role takes at least ten
- * bytes.
+ * The most protobuf fields in a valid policy. In the policy's size-limited JSON, every field except a user's
+ * role takes at least ten bytes.
  */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
 
 /**
- * Each session takes three fields. The limit leaves room for too many sessions, so that the refusal can name
- * the session limit.
+ * Each session takes three protobuf fields. Four are allowed, so that a request with slightly too many
+ * sessions is decoded, and gets a precise refusal.
  */
 const RENEWAL_FIELDS_MAX = 4 * LIMITS.renewalsMax
 const FIELDS_MAX: { readonly [M in AnyMethod]?: number } = {
@@ -35,7 +35,7 @@ export function malformedRefusal(): RefusalError {
  * Calls that are not in lockkeeper.proto need no bound, because the gateway itself has encoded them.
  */
 export function decodedLater(method: AnyMethod, received: Buffer): () => never {
-  // Only a policy waits before it is decoded, so only it is copied to avoid keeping a larger buffer alive.
+  // A policy waits before it is decoded, so it is copied to avoid keeping a larger buffer alive.
   let bytes: Buffer | undefined = method === 'setAccessPolicy' ? copyIfSmallView(received) : received
   return () => {
     const request = bytes!

@@ -45,8 +45,8 @@ export function toRunSchedule(
 }
 
 /**
- * The text for each reason, as used in runs, reports and obstacles. No text reveals more than a host may
- * know.
+ * The text for each reason why a run is delayed, skipped or interrupted. Hosts see these texts, so they must
+ * reveal nothing confidential.
  */
 export const CAUSES: Readonly<Record<RunReason, string>> = {
   '': '',

@@ -23,7 +23,7 @@ import type { UsageStatistics } from '../attachments/usage.js'
  * largest claim. The other fields of a name are small.
  */
 const CLAIMS_BYTES_MAX = NODE_LIMITS.pageBytesMax / 4
-/** The encoding overhead of one string. `REST_BYTES` covers all numeric fields of a claim. */
+/** The encoding overhead of one string, and the most bytes for all numeric fields of a claim. */
 const TEXT_BYTES = 4
 const REST_BYTES = 160
 /** A name counts as at least this many bytes, because each needs a permission check. */
@@ -40,8 +40,8 @@ export function nameState(
   const { reasons } = machine
   const key = reasons.unknownKeyIn(name)
   const unknownKey = key === name || (key !== undefined && isShown(key)) ? key : undefined
-  // Release 0.9.0 left the `unknown` marker in place when it settled a key, and stored the outcome
-  // separately.
+  // For a key with an unknown outcome, show the operator's settlement, which release 0.9.0 stored under
+  // another name.
   const storedResult =
     view.storedResult?.data === MARKERS.unknown ? reasons.recordOf(name) : view.storedResult
   return {

@@ -4,8 +4,7 @@ import { type ConnectedClient, listenWhileWaiting } from '../access/caller.js'
 
 /**
  * Calls `action` in a queued step of the client's connection, and settles with its outcome. If the client
- * leaves first, the step is removed and the promise rejects with `CALLER_LEFT`, so that the queue keeps no
- * memory that the port has stopped counting.
+ * leaves first, the step is removed to free its memory, and the promise rejects with `CALLER_LEFT`.
  */
 export function inCallStep<T>(
   queue: WorkQueue,

@@ -11,11 +11,11 @@ import type { ServedClients } from '../served-clients.js'
 import { PendingRequest } from './pending-request.js'
 import { TimedCall } from './timed-call.js'
 
-/** How long a call without a deadline waits for a leader. */
+/** The longest that a call waits for a leader to commit its command. */
 const LEADER_TIMEOUT_MS = 10_000
 /**
- * The most copies of one acquire, including the original, that may wait on one node. A grant notifies all
- * copies at once, but is budgeted as the work of one.
+ * The most copies of one acquire, including the original, that may wait on one node. They are limited because
+ * a grant notifies them all, but its time budget allows for one.
  */
 export const REQUESTS_PER_CLAIM_MAX = 4
 const TOO_MANY_COPIES: Refused = refuse(
@@ -29,10 +29,9 @@ const UNKNOWN_OUTCOME = new RefusalError(
 )
 
 /**
- * Proposes a command, and resolves with its reply in a step of the caller's connection. It waits for the log
- * until shortly before the caller's deadline, and in a lock's queue without limit. Rejects with a
- * `RefusalError`. `onProposed` is called once the command is on its way to the log. After that, `wasNotDone`
- * is false for every rejection.
+ * Proposes a command, and resolves with its reply, or rejects with a `RefusalError`. The wait for the log is
+ * limited (see `TimedCall`), but the wait in a lock's queue is not. `onProposed` is called once the command
+ * is on its way to the log. After that, `wasNotDone` is false for every rejection.
  */
 export function propose(
   servedClients: ServedClients,
@@ -59,8 +58,8 @@ export function propose(
         call.respond(context.replyQueue, () => resolve(TOO_MANY_COPIES))
       },
       onReply: (_, reply) => {
-        // After a snapshot the outcome is unknown: the snapshot may include the first copy of the command,
-        // and this reply may be the refusal of a later copy.
+        // If a snapshot has replaced the machine, the outcome is unknown: the snapshot may include the first
+        // copy of the command, and this reply may refuse a later copy.
         if (context.replica.machine !== machine) return call.refuse(UNKNOWN_OUTCOME)
         if (reply.kind === 'renewed' || reply.kind === 'renewedEach') servedClients.patience.onRenewed(caller)
         call.removeTimeout()

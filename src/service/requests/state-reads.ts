@@ -14,8 +14,8 @@ interface Read {
 }
 
 /**
- * Linearizable reads of this node's state. All reads of one turn of the event loop are confirmed together,
- * and are answered in time slices in which connections take turns.
+ * Linearizable reads of this node's state. The reads of one turn of the event loop share one confirmation by
+ * the leader, and are answered from the read queue.
  */
 export class StateReads {
   readonly #servedClients: ServedClients
@@ -63,8 +63,8 @@ export class StateReads {
     const pending = this.#pending
     this.#pending = []
     replica.confirmRead((isConfirmed) => {
-      // Wait for the entry that founds a new cluster, because it also sets the feature level. An earlier
-      // answer would wrongly ask for an upgrade.
+      // Also wait for the entry that founds a new cluster and sets its feature level. Before it, an answer
+      // could wrongly tell the client that an upgrade is needed.
       if (isConfirmed && replica.machine.founding.id !== 0) for (const read of pending) read.answer?.()
       else clock.after(RETRY_MS, () => this.#repeat(pending))
     })

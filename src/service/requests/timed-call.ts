@@ -24,7 +24,10 @@ interface WaitingCall {
   responding: QueuedWork | undefined
 }
 
-/** A call that waits for the cluster, and is refused shortly before its caller's deadline. */
+/**
+ * A call that waits for the cluster, and is refused at its time limit or shortly before its caller's
+ * deadline.
+ */
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
   isBrief = true
@@ -37,8 +40,8 @@ export class TimedCall implements OpenCall {
 
   /**
    * `onFailed` is called once if the node can't serve the call, the caller leaves, the time runs out, or
-   * `respond` fails. `late` makes the refusal for a timeout. Without a deadline, the call waits
-   * `timeoutMs`. @throws RefusalError
+   * `respond` fails. `timeoutMs` applies even if the caller's deadline is later. `late` makes the refusal for
+   * a timeout. @throws RefusalError
    */
   constructor(
     servedClients: ServedClients,

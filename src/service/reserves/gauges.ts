@@ -9,10 +9,9 @@ const DISK_RESERVE_CHECKPOINTS = 16
 const MEMORY_EVERY_MS = 100
 
 /**
- * The disk reserve lets a node continue when it accepts nothing new. Renewals and releases are still logged
- * and checkpointed, and LevelDB writes compacted data before it deletes old files. A few requests may rewrite
- * the whole state, so the reserve includes `heldBytes`, the state's size in memory, which exceeds its size on
- * disk.
+ * The disk reserve is the space that a node still needs once it refuses new state: for logging and
+ * checkpointing renewals and releases, and for LevelDB's compactions. A few requests may rewrite the whole
+ * state, so the reserve includes `heldBytes`, the state's size in memory, which exceeds its size on disk.
  */
 export function diskGauge(
   checkpointBytes: number,

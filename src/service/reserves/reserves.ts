@@ -16,8 +16,8 @@ export interface Gauge {
   readonly measure: () => number | Promise<number>
   readonly reserveBytes: number
   /**
-   * A leader with fewer free bytes than this transfers its leadership. Growing the state must not trigger
-   * that, because the next leader has the same state, and clients could keep leadership moving.
+   * A leader with fewer free bytes than this transfers its leadership. The value must be too low for clients
+   * to reach by growing the state, or leadership would keep moving between equally full nodes.
    */
   readonly leaderBytesMin: number
   /**
@@ -54,8 +54,8 @@ const TRANSFER_EVERY_MS = 30_000
 const GROWTH_BYTES_PER_MS_MAX = 500_000
 const SLEEP_MS_MAX = 1_000
 /**
- * While stored results are large, memory is measured this often, because they can use up the margin between
- * two ordinary measurements.
+ * While stored results take much of the heap, memory is measured this often, because they could exhaust it
+ * between two ordinary measurements.
  */
 const RESULTS_EVERY_MS = 20
 
@@ -89,12 +89,11 @@ interface ShortageReport {
 
 /**
  * Protects the reserves of disk space (fault 29) and memory. A node that is below its reserve tells its
- * peers. All nodes refuse requests that grow the state while no available majority has room. So one low node
- * stops nobody, and the reserve is left for releases and renewals. A leader whose disk is nearly full
- * transfers its leadership to a node that has room.
+ * peers. Requests that grow the state are refused while no available majority has room, which leaves the
+ * reserve for releases and renewals. A leader whose disk is nearly full transfers its leadership to a node
+ * that has room.
  *
- * Low memory is reported early, so that stored results stop growing first, then large sessions, and only then
- * everything else.
+ * As memory runs low, stored results stop growing first, then large sessions, and only then everything else.
  */
 export class Reserves {
   readonly #parts: ReservesParts
@@ -164,8 +163,8 @@ export class Reserves {
   }
 
   /**
-   * Why this node accepts no new schedule, or undefined. A schedule outlasts its hosts by a month, so
-   * schedules must never crowd out locks.
+   * Why this node accepts no new schedule, or undefined. Schedules have their own limit, because they are
+   * kept for at least a month and could crowd out locks.
    */
   get scheduleShortage(): string | undefined {
     const { self, replica } = this.#parts
@@ -188,8 +187,8 @@ export class Reserves {
   }
 
   /**
-   * True if an available majority is not low. Also true if no majority is available at all, because then that
-   * is the problem to report.
+   * True if a majority is available without the low nodes. Also true if no majority is available at all, so
+   * that clients are told about that instead of a shortage.
    */
   #hasMajorityWithout(isLow: (id: NodeId) => boolean): boolean {
     const { self, replica, transport } = this.#parts
@@ -241,7 +240,10 @@ export class Reserves {
       )
   }
 
-  /** Far above its reserve, a gauge sleeps for the least time that clients would need to reach it. */
+  /**
+   * Returns the time until the next measurement. It is longer if clients would need longer to reach the
+   * reserve.
+   */
   #sleepMs(gauge: Gauge): number {
     const { resource, reserveBytes, everyMs } = gauge
     const spareBytes = (this.#readings.get(resource)?.freeBytes ?? 0) - reserveBytes - 2 * MARGIN_BYTES_MAX

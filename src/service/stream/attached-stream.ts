@@ -39,7 +39,10 @@ export interface StreamParts {
   readonly onOver: (stream: AttachedStream) => void
 }
 
-/** This many permit numbers take as much memory as the rest of a reply. */
+/**
+ * A grant with more permit numbers than this counts as large: they take more memory than the rest of the
+ * reply.
+ */
 const SMALL_GRANT_PERMITS_MAX = 16
 const LEAVES_PER_STEP = 64
 
@@ -96,8 +99,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     } catch (error) {
       this.refuse(internalRefusal(this.#context.logger, error))
     }
-    // The frame's credit also waits for buffer space, because even requests that were refused at once have
-    // replies.
+    // Return the frame's credit only when the send buffer has room, because even requests that were refused
+    // at once add replies to it.
     this.#sender.release(charge.hold())
   }
 
@@ -121,7 +124,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   /** Ends the stream with a refusal, after the replies that wait to be sent. */
   refuse(refusal: RefusalError): void {
     if (this.#hasStoppedReceiving) return
-    // Audit only failed attaches. A token that expires later is not one.
+    // Audit the refusal only before the welcome, when it means that the attach has failed.
     if (this.#session === undefined) this.#client.audit?.('attach', {})(refusal.code)
     this.#stopReceiving()
     this.#sender.endAfterReplies({ refusal })
@@ -145,8 +148,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#session = { id: session.id, key: boundKey(session.key, this.#client.principal.name) }
     this.#hello?.cancelTimeout()
     this.#hello = undefined
-    // Losses are repeated in a later step, because the entry being applied may hold a thousand hellos. That
-    // step still runs before the one that sends the welcome.
+    // Resend the session's notices of lost locks in a later step, because the entry being applied may welcome
+    // a thousand streams. That step still runs before the welcome is sent.
     if (this.#losses().length > 0)
       this.#repeatingLosses = this.#schedule(() => {
         for (const loss of this.#losses()) this.onNotice(loss)
@@ -190,7 +193,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
 
   /**
    * Queues a step under the stream's connection, so a client gets no more time by opening more streams.
-   * Cancel the step when the stream closes, because closed streams count towards no limit.
+   * Cancel the step when the stream closes, or it keeps the stream in memory.
    */
   #schedule(step: () => void): QueuedWork {
     return this.#context.replyQueue.add(this.#client.connection, () => {
@@ -241,9 +244,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   }
 
   /**
-   * Replaces a large reply with `BUSY` while the buffer overflows. The client gets the reply when it repeats
-   * the request. Overflows happen because a stored result goes to all waiters at once, and one release can
-   * grant thousands of permits.
+   * Replaces a large reply with `BUSY` while the buffer overflows, as it may when a stored result goes to all
+   * waiters at once. The client gets the reply when it repeats the request.
    */
   #resultOf({ operation }: PendingRequest, reply: FinalReply): OperationResult {
     if (!this.#sender.buffer.isOverflowing || !isLarge(reply)) return toResult(operation!, reply)
@@ -251,8 +253,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   }
 
   /**
-   * Repeats the notice of a loss after the grant of the same claim. A late or repeated grant may arrive after
-   * the first notice, which the client then could not match to any claim.
+   * If the granted claim is already lost, sends the notice of that loss again. The client could not match a
+   * notice that arrived before the grant.
    */
   #repeatLosses(token: number): void {
     for (const loss of this.#losses()) if (loss.token === token) this.onNotice(loss)

@@ -24,8 +24,8 @@ const EMPTY: AttachResponse = {
 }
 
 /**
- * The newest notice of a kind and token replaces the previous one. A Map is avoided, because the Maps of many
- * streams could all resize in one turn.
+ * The unsent notices, with only the newest of each kind and token. A Map is avoided, because the Maps of many
+ * streams could all resize at once and block the event loop.
  */
 interface UnsentNotices {
   readonly keys: Fifo<string>
@@ -33,10 +33,10 @@ interface UnsentNotices {
 }
 
 /**
- * What is still to be sent to one client. A frame is encoded only after the previous one has been written,
- * because unencoded replies mostly share their strings with the machine.
+ * What is still to be sent to one client. A frame is encoded only after the previous one has been written.
+ * That saves memory, because unencoded replies share most of their strings with the machine.
  *
- * Replies come before notices: if a claim was granted and lost in one turn, the grant is sent first.
+ * Replies come before notices, so a grant is sent before the notice of its loss.
  */
 export class Outgoing {
   readonly #buffer: StreamBuffer

@@ -91,8 +91,8 @@ export class StreamHello {
   }
 
   /**
-   * A lagging node may not know the session's roles before the renewal. So it compares them with the client's
-   * afterwards, and resumes again if they differ.
+   * Resumes a session. A lagging node may learn the session's roles only by the time the renewal is applied,
+   * so it compares them with the client's then, and resumes again if they differ.
    */
   #resume(session: SessionCredentials): void {
     const commandNow = () => resumptionOf(session, this.#client.principal, this.#context.replica.machine)

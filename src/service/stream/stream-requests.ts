@@ -4,12 +4,12 @@ import type { ClaimId } from '../../machine/commands/command.js'
 import type { PendingRequest } from '../requests/pending-request.js'
 
 /**
- * The requests of a stream that have no reply yet. A Set is avoided, because one log entry could make the
- * Sets of all streams resize at once.
+ * The requests of a stream that have no reply yet. A Set is avoided, because the Sets of many streams could
+ * all resize at once and block the event loop.
  */
 export class StreamRequests {
   readonly #all = new LinkedList<PendingRequest>()
-  /** The claims that wait in a queue, by slot. Undefined until one does, as on most streams. */
+  /** The claims that wait in a queue, by slot. It is created on first use, because most streams have none. */
   #queued: PagedMap<ClaimId> | undefined
 
   get size(): number {

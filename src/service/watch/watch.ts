@@ -8,7 +8,7 @@ import type {
 } from './watched-name.js'
 
 export interface WatchingCall {
-  /** Watches on the same connection share that connection's turns in the work queue. */
+  /** Identifies the connection. The work queue shares time fairly among connections. */
   readonly connection: unknown
   readonly put: (response: Buffer) => Promise<void>
   readonly onFailed: (error: unknown) => void
@@ -111,13 +111,13 @@ export class Watch implements NameWatcher {
     const isReminderDue = this.#isReminderDue
     this.#isReminderDue = false
     if (this.#sent === undefined || !attachments.history.covers(this.#sent, revision))
-      // Send the state only when the name has no leftover claims, because the state omits them and clients
-      // would see unknown claims leave. Each removal wakes this watch again.
+      // Wait until the name's ended claims have been removed. The state omits them, so the client would
+      // otherwise see claims leave that it never knew. Each removal wakes this watch again.
       return replica.machine.hasLeftovers(this.#name.name) ? undefined : this.#name.state()
     if (this.#next !== undefined) return this.#name.changes(this.#next, this.#last)
     const isBehind = isReminderDue && this.#sent < revision
-    // A reminder includes the changes up to its revision, because their notification may still wait for the
-    // next round.
+    // A reminder tells the client the current revision, so it must include all changes up to it, even those
+    // not yet notified.
     return isBehind ? this.#name.changes(this.#sent + 1, revision) : undefined
   }
 }

@@ -63,7 +63,10 @@ export class WatchedName {
   #notifying: QueuedWork | undefined
   #reminder: Timer
 
-  /** All watchers share the permissions of `viewer`, which decide whether they see a claim's other names. */
+  /**
+   * All watchers of this object share the permissions of `viewer`, which decide whether they see a claim's
+   * other names.
+   */
   constructor(
     context: WatchContext,
     readonly name: string,
@@ -156,7 +159,10 @@ export class WatchedName {
     return encoded({ state: undefined, changes, revision: replica.machine.revision }, undefined)
   }
 
-  /** Schedules a round of notifications, or a reminder if `changed` is undefined. */
+  /**
+   * Schedules a round of notifications. If `changed` is undefined, it only reminds watchers of the current
+   * revision.
+   */
   #wake(changed: ChangedRevisions | undefined): void {
     this.#changedAt = changed?.last ?? this.#changedAt
     const { first, last, isReminder } = this.#nextRound ?? { first: undefined, last: 0, isReminder: false }

@@ -86,8 +86,8 @@ export class Watches {
   }
 
   /**
-   * Reminds the watchers of all names in steps, because there may be thousands. A call during a pass causes
-   * one more pass.
+   * Has the current revision sent to the watchers of all names, in steps, because there may be thousands. A
+   * call during a pass causes one more pass.
    */
   #remindAll(): void {
     if (this.#isReminderDue || this.#names.size === 0) return

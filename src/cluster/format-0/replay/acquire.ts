@@ -5,7 +5,7 @@ import { closesDeadlock } from './deadlock.js'
 import { grantOf, type OldLifecycle } from './lifecycle.js'
 import type { OldClaim, OldState } from './state.js'
 
-/** Upgrades and the first successor have this rank, which is above all priorities. */
+/** The rank of upgrades, and the lowest rank of a successor. It is above all priorities. */
 export const RANK_FIRST = 256
 export const ATTRIBUTES_MAX = 1_000_000
 export const DATA_LENGTH_MAX = 64 * 1024 * 1024

@@ -5,8 +5,8 @@ import type { OldClaim, OldQueue } from './state.js'
 const LOOKS_MAX = 1_000
 const DEPTH_MAX = 200
 /**
- * Below this feature level, a semaphore blocked only if all its holders were stuck, and cycles were not
- * followed.
+ * Below this feature level, the search ignored cycles, and a semaphore blocked only if all its holders were
+ * stuck.
  */
 const CYCLES_SINCE = 3
 

@@ -4,10 +4,7 @@ import type { Intervention } from '../../../machine/records/generated.js'
 import { refused } from '../records.js'
 import type { OldClaim, OldQueue, OldSession, OldState } from './state.js'
 
-/**
- * A claim is `lost` by expiry or by force, which starts the lock delay. A `cancelled` claim leaves no
- * cooldown.
- */
+/** `lost` means by expiry or by force, and starts the lock delay. `cancelled` leaves no cooldown. */
 type OldLeaveReason = 'lost' | 'cancelled' | 'other'
 
 const LOSSES_MAX = 64

@@ -109,10 +109,7 @@ function downgrade(lifecycle: OldLifecycle, claim: OldClaim): CommandReply {
   return DONE
 }
 
-/**
- * The last field of the command is the duration of a suspension, or else the token of a claim, where 0 means
- * all holders.
- */
+/** `last` is the duration for a suspension. Otherwise it is the token of a claim, or 0 for all holders. */
 function intervene(
   lifecycle: OldLifecycle,
   [opcode, session, , , , name, note, last]: OldFields,

@@ -17,8 +17,8 @@ export interface RestoreTarget {
   /** Paths that are allowed to exist in the directory, such as the backup itself. */
   readonly expected?: readonly string[]
   /**
-   * The wall clock. It is read after the backup, because a piped backup may be taken only after this process
-   * has started.
+   * The wall clock. It is read after the backup has been read, because a piped backup may be newer than this
+   * process.
    */
   readonly wallMs: () => number
 }
@@ -31,10 +31,7 @@ export interface Restored extends Seeded {
 }
 
 export interface Seeded {
-  /**
-   * A lower bound for the new cluster's tokens. The first token comes from the clock of its first leader,
-   * which starts later.
-   */
+  /** A lower bound for the new cluster's tokens, which its first leader later derives from its clock. */
   readonly nextToken: number
   readonly kept: Kept
 }

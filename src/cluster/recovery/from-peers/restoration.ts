@@ -5,7 +5,7 @@ import type { IntactParts } from '../../../replica/ports/node-disk.js'
 import type { SnapshotSource } from '../../../replica/ports/snapshot.js'
 import { before, decodeChecksummed, type LogEnd } from '../../../storage/log/index.js'
 
-/** Where a restored log may begin: the checkpoint contains what was committed up to `start`. */
+/** A point at which a restored log may begin. The checkpoint contains what was committed up to `start`. */
 export interface RecoveryBase {
   readonly start: LogStart
   /** The checkpoint, or undefined if nothing precedes `start`. */
@@ -26,11 +26,12 @@ export class UnrestorableError extends Error {
  * Reassembles a log backwards from its known last entry. By Log Matching, an entry with the right index and
  * term is the right entry, whichever source has it.
  *
- * If no source has an entry, a checkpoint at that index or later replaces the whole log. No committed entry
- * is lost: those up to its index are in the checkpoint. If this log went further, it had another term at that
- * index, so its later entries follow one that was never committed.
+ * If no source has an entry, a checkpoint at that index or later replaces the whole log. This loses no
+ * committed entry: if the log went past the checkpoint, it had another term at the checkpoint's index, so the
+ * rest was never committed.
  *
- * Without such a checkpoint, rejects with an `UnrestorableError`, because the entry may have been committed.
+ * Without such a checkpoint, rejects with an `UnrestorableError`, because the missing entry may have been
+ * committed.
  */
 export async function restoreLog(
   { hardState, last }: LogEnd,
