@@ -32,7 +32,8 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof CliError) return error.exitCode
   if (error instanceof LockkeeperError) return EXIT_OF_CLIENT[error.code] ?? EXIT.fatal
   if (error instanceof DamagedBackupError) return EXIT.damaged
-  // Avoid `EXIT.config`, so that the service manager retries: the credential files may soon be replaced.
+  // A service manager retries after this exit code, unlike `EXIT.config`, and the credential files may be
+  // replaced by then.
   if (error instanceof CredentialsError) return EXIT.noInput
   if (error instanceof ListenError || error instanceof DataError || error instanceof FeatureLevelError)
     return EXIT.fatal

@@ -1,6 +1,6 @@
 /**
- * Without `--`, a job's options look like ours, as in `lockkeeper lock backup dump -h db1`. Such command
- * lines are refused.
+ * Without `--`, a job's options look like ours, as `-h` does in `lockkeeper lock backup dump -h db1`. Such
+ * command lines are refused.
  */
 import type { Command } from 'commander'
 
@@ -44,7 +44,8 @@ function check(command: Command, words: readonly string[]): void {
   }
   if (jobLength <= 0) return
   const remedy = 'write the options of lockkeeper first, then "--", and then the command with its own options'
-  // Leave a misspelt option for commander to report. It may have a value, so the job's start is unknown.
+  // Leave a misspelt option for commander to report. The next word may be its value, so the job's start is
+  // unknown.
   const isMisspelt = options.some(({ isOurs, position }) => !isOurs && position <= 0)
   const late = isMisspelt ? [] : options.filter(({ position }) => position > 0)
   const refused = late[0] ?? options.find(({ flag }) => HELP_FLAGS.includes(flag))

@@ -90,8 +90,8 @@ export class MemberSync {
   }
 
   /**
-   * Returns the possible next changes, best first. Dead members are removed first, because they count toward
-   * the quorum. Live ones stay until their replacements vote.
+   * Returns the possible next changes, best first. Unlisted members that are down are removed first, because
+   * they count toward the quorum. Those that run stay until their replacements vote.
    */
   #changes({ members }: LeaderView): (() => Promise<string>)[] {
     const { nodes, beforeRollout } = this.#parts
@@ -110,9 +110,9 @@ export class MemberSync {
   }
 
   /**
-   * Returns why a rolling restart would lose the majority, if it would. Only the first restart is checked: a
-   * StatefulSet stops its highest pod unconditionally, and each further pod only when the higher ones are
-   * ready. A single node passes, because it can't avoid a pause.
+   * Returns why a rolling restart would lose the majority, if it would. Only the first restart is checked,
+   * because a StatefulSet restarts further pods only when the earlier ones are ready. A single voter passes,
+   * because it can't avoid downtime.
    */
   #rolloutProblem({ members }: LeaderView, index: number): string | undefined {
     const voters = members.filter((member) => member.voter && this.#isListed(member))
@@ -129,8 +129,8 @@ export class MemberSync {
   }
 
   /**
-   * Adds the node under the member id on its disk. Re-adding a removed node this way is as safe as a return
-   * from an outage.
+   * Adds the node under the member id on its disk. For a removed node that kept its data, this is as safe as
+   * returning from an outage.
    */
   async #add(node: ListedNode): Promise<string> {
     const { clusterId, nodeId: id } = await this.#parts.identify(node).catch((error: unknown) => {

@@ -9,7 +9,7 @@ import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** The addresses in cluster-configs/three.yaml. */
 export const DEFAULT_ADDRESSES: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']
-/** A shorter TTL leaves no time to stop the command when the lock is lost. */
+/** The shortest `--ttl`. Less would leave no time to stop the command when the lock is lost. */
 const TTL_MS_MIN = 1_000
 /** The limit of `--max-hold`. Node.js timers can't exceed 24.8 days. */
 const MAX_HOLD_MS_MAX = 24 * 24 * 60 * 60 * 1000
@@ -26,7 +26,7 @@ function addresses(text: string): string[] {
   )
 }
 
-/** The global `--connect` option, which applies to all commands. */
+/** The global `--connect` option. */
 export function defaultConnectOption(): Option {
   return new Option('--connect <addresses>', 'nodes, as host:port separated by commas')
     .argParser(addresses)

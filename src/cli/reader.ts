@@ -20,8 +20,7 @@ export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]>
 }
 
 /**
- * Calls `read` with sessionless readers, which write nothing to the log. Rejects with the client library's
- * errors.
+ * Calls `read` with a reader and a watcher, which open no session. Rejects with the client library's errors.
  */
 export async function withReaders<T>(
   addresses: readonly string[],

@@ -5,8 +5,8 @@ import { commandName } from './start/command-name.js'
 const args = process.argv.slice(2)
 const name = commandName(args)
 if (name === 'lock' || name === 'once') {
-  // Start the supervisor while the command loads, to save time. With `--on-lost`, it needs other arguments
-  // and starts later.
+  // Start the supervisor while the command's code loads, to save time. With `--on-lost`, the supervisor needs
+  // other arguments and starts later.
   const supervisor = args.some((word) => word.startsWith('--on-lost'))
     ? undefined
     : new SupervisorProcess(false)

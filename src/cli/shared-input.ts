@@ -29,7 +29,10 @@ function readPaths({ options, registeredArguments }: Command): void {
       )
 }
 
-/** Accepts the global options after the command's name too, but hides them from its help. */
+/**
+ * Accepts the global options after the command's name too, but hides them from its help. `SERVERS` refuse
+ * them.
+ */
 function acceptGlobalOptions(command: Command): void {
   const isServer = SERVERS.includes(command.name())
   for (const option of [connectOption(), tlsOption(), tokenFileOption()])

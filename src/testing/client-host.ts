@@ -3,8 +3,8 @@ import type { Process } from './simulated/process.js'
 import type { TestNodes } from './test-nodes.js'
 
 /**
- * Client timers up to this length are pauses within a request, so they fire without `advance()`. Renewals are
- * at least 33 ms apart.
+ * Client timers up to this length count as part of a request, and fire without `advance()`. Renewals are
+ * further apart: at least 33 ms.
  */
 const PAUSE_MS_MAX = 10
 

@@ -21,11 +21,11 @@ const { setTimeout, clearTimeout } = timers
 const realNow = performance.now.bind(performance)
 
 /**
- * A holder counts as blocked on the other holder's row lock after this time, plus ten times its usual
- * duration.
+ * A holder counts as blocked by the other holder's row lock if it takes this long plus ten times the work's
+ * usual duration.
  */
 const BLOCKED_MS = 250
-/** How often a lost update must be seen, because a value can be equal by chance. */
+/** How often a lost update must be seen before it is reported, because values can be equal by chance. */
 const CONFIRMATIONS = 3
 
 /**
@@ -49,7 +49,7 @@ export async function provesFenced(work: FencedWork, guarded: GuardedResource): 
   for (const frozen of points) await trial.writeLate(frozen)
   // Skip the next holder's start, at which it has read nothing yet.
   for (const frozen of points) for (const next of points.slice(1)) await trial.writeDuring(frozen, next)
-  // Check that a write still has an effect. The last late write may have found nothing left to change.
+  // Check that a rightful write still has an effect. If not, a late write could have gone unnoticed.
   await trial.writeInTime()
 }
 
@@ -83,7 +83,7 @@ class FencingTrial {
   async writeLate(frozen: Point): Promise<void> {
     await using late = await this.#freezeAt(frozen)
     if (late === undefined) return
-    // Write twice. After a single write, a late holder that read the same state would write the same value,
+    // Write twice. After one write, the late holder might compute the same result from the same old state,
     // and go unnoticed.
     await this.writeInTime()
     await this.writeInTime()
@@ -141,8 +141,8 @@ class FencingTrial {
   }
 
   /**
-   * Resolves with a holder that is frozen at `point` and has lost its session, or with undefined if the work
-   * used fewer guards this time.
+   * Resolves with a holder that is frozen at `point` and has lost its session, or with undefined if `point`
+   * is a guard that this run did not reach.
    */
   async #freezeAt(point: Point): Promise<(AsyncDisposable & { finish(): Promise<void> }) | undefined> {
     const lock = await this.#lock()

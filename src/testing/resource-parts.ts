@@ -7,7 +7,7 @@ type Parts = ReadonlyMap<string, unknown>
 export class ChangingParts {
   #paths: readonly string[] | undefined
 
-  /** Takes the resource before and after a write that nothing has interrupted. */
+  /** Learns from the resource's states before and after an uninterrupted write. */
   learn(before: unknown, after: unknown): void {
     const changed = changedPaths(before, after)
     this.#paths = this.#paths?.filter((path) => changed.includes(path)) ?? changed

@@ -40,8 +40,8 @@ export interface TestCluster extends AsyncDisposable {
   /** The virtual wall clock. */
   readonly now: Date
   /**
-   * Connects a client on a simulated machine of its own. Rejects as `connect()` does. Unless you give
-   * `finishMs` or `waitMs`, the client's `close()` thaws and reconnects it, and needs no `advance()`.
+   * Connects a client on a simulated machine of its own. Rejects as `connect()` does. The client's `close()`
+   * thaws and reconnects it, and needs no `advance()`, unless you pass it `finishMs` or `waitMs`.
    */
   connect(options?: ConnectOptions): Promise<Keeper>
   /** Lets time pass, and runs everything that is due meanwhile. */

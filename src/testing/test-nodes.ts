@@ -21,8 +21,8 @@ import type { VirtualTime } from './virtual-time.js'
 
 const HEAP_BYTES = 1024 ** 3
 /**
- * A server's election timeouts with a fifth of the ticks, because ticks and heartbeats are the main cost of
- * simulating time.
+ * A real node's election timeouts, with ticks five times as long, because ticks and heartbeats are the main
+ * cost of simulating time.
  */
 const TUNING: NodeTuning = {
   tickMs: 50,
@@ -33,7 +33,7 @@ const TUNING: NodeTuning = {
   heapBytes: HEAP_BYTES,
 }
 const LATENCY_MS = 0.1
-/** Covers a client's first few pauses before it tries another node. */
+/** How long time keeps running after a refused connection: enough for a client's first few retries. */
 const BACKOFF_MS = 200
 
 const ignore = (): void => undefined

@@ -86,7 +86,8 @@ class VirtualCluster implements TestCluster {
     const close = keeper.close.bind(keeper)
     let closing: Promise<void> | undefined
     keeper.close = (closeOptions) => {
-      // With a grace period, the test must advance time itself, or virtual time would race against the work.
+      // With a grace period, let the test advance time. Otherwise the period could run out before the test's
+      // real work is done.
       if (closeOptions?.finishMs || closeOptions?.waitMs) return close(closeOptions)
       host.thaw()
       host.reconnect()

@@ -19,8 +19,8 @@ export interface SavedBackup extends VerifiedBackup {
 }
 
 /**
- * Saves the cluster's state to `file`, from the first available node. On failure, rejects with a `CliError`
- * and leaves an earlier backup in the file untouched.
+ * Saves the cluster's state to `file`, from the first available node. A failed download leaves an earlier
+ * backup in the file untouched.
  */
 export function saveBackup(
   addresses: readonly string[],
@@ -37,10 +37,7 @@ export function saveBackup(
   })
 }
 
-/**
- * Saves the state in a stopped node's data directory, without changing the directory. Rejects as `saveBackup`
- * does.
- */
+/** Saves the state in a stopped node's data directory to `file`, without changing the directory. */
 export function saveDiskBackup(directory: string, file: string): Promise<SavedBackup> {
   return saveTo(file, async (target) => {
     let backup!: VerifiedBackup

@@ -28,8 +28,8 @@ const RETRY_MS = 60_000
 const DAMAGED = 'damaged'
 
 /**
- * Saves a backup regularly and deletes the oldest ones, until `signal` is aborted. Prints failures and
- * continues.
+ * Saves a backup regularly and deletes the oldest ones, until `signal` is aborted. Prints expected failures
+ * and continues.
  */
 export async function saveRegularly(
   { addresses, directory, everyMs, keep }: BackupSchedule,
@@ -63,7 +63,9 @@ export async function saveRegularly(
   }
 }
 
-/** Saves one backup and deletes the oldest ones, for an external scheduler. Rejects as `saveBackup` does. */
+/**
+ * Saves one backup and deletes the oldest ones, for an external scheduler. Rejects if no backup was saved.
+ */
 export async function saveOnce(
   { addresses, directory, keep }: Omit<BackupSchedule, 'everyMs'>,
   onSaved: (file: string, backup: SavedBackup) => void,
@@ -82,9 +84,9 @@ async function prepare(directory: string): Promise<void> {
 }
 
 /**
- * Deletes all but the newest `keep` backups. It spares unreadable files and the newest backup of each origin
- * (cluster id and founding id), so that an empty replacement cluster cannot displace all backups of the real
- * one. `origins` caches each file's origin.
+ * Deletes all but the newest `keep` backups. Unreadable files stay. So does the newest backup of each origin
+ * (cluster id and founding id), or backups of an empty replacement cluster could displace all real ones.
+ * `origins` caches each file's origin.
  */
 async function deleteOldest(directory: string, keep: number, origins: Map<string, string>): Promise<void> {
   const names = (await readdir(directory))

@@ -30,8 +30,8 @@ export function openBackupTarget(file: string): Promise<BackupTarget> {
 }
 
 /**
- * True for a path such as `/dev/stdout`. Excludes devices such as `/dev/null`, which may be stdout by
- * coincidence.
+ * True if the file is our stdout, as `/dev/stdout` is. A device such as `/dev/null` does not count, because
+ * it may be stdout by coincidence.
  */
 function isStdout(found: Stats): boolean {
   const { dev, ino } = fstatSync(process.stdout.fd)
@@ -83,8 +83,8 @@ function fileTarget(file: string): BackupTarget {
 }
 
 /**
- * Unlike `realpath`, this also follows a link to a file that does not exist yet. The caller's `stat` has
- * ruled out a cycle.
+ * Resolves links like `realpath`, but also to a file that does not exist yet. The caller's `stat` has ruled
+ * out a cycle.
  */
 async function followLinks(path: string): Promise<string> {
   const next = await readlink(path).catch(() => undefined)

@@ -18,7 +18,7 @@ export async function followMembers(route: Route, signal: AbortSignal): Promise<
     signal.throwIfAborted()
     const status = await connector.call(address, 'getStatus', {}, withinMs, route.expectedAt(address))
     route.learnStatus(status, address)
-    // Ask another node, because this one may have been removed and would miss further changes.
+    // A node without a leader may have been removed, and would then miss further changes. Ask another one.
     if (!status.topology?.leaderId) throw new UnreachableError('the node knows no leader')
   }
   signal.addEventListener('abort', () => connector.close(), { once: true })

@@ -38,7 +38,7 @@ const KEY_ID_DIGITS = 12
 export type Names = JsonGeneralNames
 
 export interface Owner {
-  /** The common name. Nodes identify a client by it; a node's common name is only for people. */
+  /** The common name (CN). Nodes identify a client by it. A node's own CN is only for display. */
   readonly name: string
   /** The roles, which are stored as organizations (O): see `ownerOf`. */
   readonly roles?: readonly string[]
@@ -72,9 +72,8 @@ export class Authority {
     const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
     const identifier = await SubjectKeyIdentifierExtension.create(keys.publicKey)
     const made = await X509CertificateGenerator.createSelfSigned({
-      // The subject must differ from every owner's, or the owner's certificate would look self-signed. It
-      // must also differ from other authorities, because a certificate without key identifiers finds its
-      // issuer by name alone.
+      // The subject must be unique. An issued certificate with the same subject would look self-signed, and a
+      // certificate without key identifiers finds its issuer by subject alone.
       name: nameOf([
         ['O', 'Lockkeeper authority'],
         ['OU', identifier.keyId.slice(0, KEY_ID_DIGITS)],
@@ -148,8 +147,8 @@ export class Authority {
   }
 
   /**
-   * Returns the files for a new key and certificate. The key comes first, so after an interruption the old
-   * certificate shows that the replacement is incomplete.
+   * Returns the files for a new key and certificate. The key comes first, so that an interrupted replacement
+   * can be recognized by its old certificate.
    */
   async #certificateFor(subject: Name, extensions: readonly Extension[]): Promise<Record<string, string>> {
     const issuer = this.#parsed

@@ -41,8 +41,8 @@ export function readPrivateKey(directory: string, name: string): KeyObject {
 }
 
 /**
- * Replaces each file atomically, following links and keeping its owner and mode. The renames come last, back
- * to back.
+ * Replaces each file atomically, following links and keeping its owner and mode. All new files are written
+ * before the first is renamed into place.
  */
 export function replaceFiles(directory: string, files: Readonly<Record<string, string>>): void {
   const paths = Object.entries(files).map(([name, text]) => {

@@ -5,9 +5,9 @@ import { CliError } from '../exit-codes.js'
 import { printError } from '../printing/print.js'
 
 /**
- * Runs `action` in each directory, and resolves with the successful results. A failure is printed and sets
- * the exit code, but does not stop the loop. Directories of token-only clients, which a shell pattern may
- * match, are skipped unless no others are given.
+ * Runs `action` in each directory, and resolves with the successful results. A `CliError` is printed and sets
+ * the exit code, but does not stop the loop. Directories with only ca.crt are skipped, unless all are like
+ * that.
  */
 export async function inEachDirectory<T>(
   directories: readonly string[],

@@ -16,8 +16,8 @@ export interface RevocationFacts {
 }
 
 /**
- * Throws a `CliError` if the certificate names a disconnected member. The cluster itself protects only the
- * certificates of running members.
+ * Throws a `CliError` if the certificate names a disconnected member. The cluster's own check protects a
+ * member's key only if that member replies.
  */
 export function checkAbsentMembers(
   { selector, certificate }: RevocationTarget,

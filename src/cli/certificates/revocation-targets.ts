@@ -20,8 +20,8 @@ export interface RevocationTarget {
 }
 
 /**
- * Common mistakes in a `name:` argument, which would match no certificate. Ordinary names such as "Doe, Jo"
- * and "*.example.com" must pass.
+ * Common mistakes that make a `name:` argument match no certificate. Ordinary names such as "Doe, Jo" and
+ * "*.example.com" must pass.
  */
 const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [

@@ -1,7 +1,7 @@
 /**
- * Replaces both authorities in three steps. A process with the files of one step can connect to processes
- * with those of the previous or next step. Each step checks all directories before it changes any, and can be
- * repeated.
+ * Replaces both authorities (of nodes and of clients) in three steps. Processes whose files are one step
+ * apart can still connect. Each step checks all directories before it changes any, and can be repeated after
+ * an interruption.
  *
  * Directory names record the progress. `trust` creates `….next`. `issue` renames the old authority to
  * `….previous` and moves the new one into its place. `retire` deletes `….previous`.

@@ -51,7 +51,8 @@ async function revoke(
   const named = certificates.flatMap((text) => targetsIn(text, literal || undo))
   using cluster = new ClusterCalls(addressesOf(self))
   const facts = await factsOf(cluster)
-  // Keep an existing revocation of a replaced key, and its note, because that key may have been stolen.
+  // If a replaced key is already revoked, leave that revocation and its note alone: the key may have been
+  // stolen.
   const stays = ({ inDirectory, selector }: RevocationTarget): boolean =>
     inDirectory === 'replaced' && facts.revoked.has(selector)
   const targets = named.filter((each) => !stays(each) && !(undo && each.inDirectory === 'replaced'))

@@ -11,8 +11,8 @@ Examples:
 ${exitCodes({ 0: 'printed' })}`
 
 /**
- * The completion scripts. They pass the typed words on without evaluating them, and ignore output lines that
- * start with a colon, which are directives for other scripts.
+ * The completion scripts. They pass on the typed words without evaluating them, and skip the completion
+ * library's directives, which start with a colon.
  */
 const SCRIPTS = {
   bash: `_lockkeeper() {

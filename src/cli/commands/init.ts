@@ -45,8 +45,8 @@ export function addInit(program: Command): void {
       const config = loadFounderConfig(file, node)
       const { id, clusterId, data, tls } = config
       await refuseOldDirectory(data)
-      // Defer this error until we know that there is no cluster, because a waiting node receives data as soon
-      // as a majority has founded one.
+      // Report existing data only after checking for a cluster, because a waiting node receives data as soon
+      // as the others have founded one.
       const [emptiness] = await Promise.allSettled([assertNoData(data)])
       await assertNodeRole(config)
       if ((await findCluster(config)) !== undefined)

@@ -72,8 +72,8 @@ export function addMembersAdd(members: Command): void {
 }
 
 /**
- * Returns the node's current member id. A number that was used before with another disk gets a new
- * incarnation when it is added.
+ * Returns the node's current member id, which includes an incarnation if its number was used before with
+ * another disk.
  */
 function incarnationIn({ members }: LeaderView, node: number): number {
   return members.findLast(({ id }) => numberOf(id) === node)?.id ?? node

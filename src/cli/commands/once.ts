@@ -163,11 +163,11 @@ async function runOnce(
       return await resultOf(held, job, session, { limit, output })
     } catch (error) {
       const isNotDone = didNothing(error, notDoneCode)
-      // The TTL is passed because `once` uses it as its lock delay.
+      // Pass the TTL as the lock delay, as `once` does by default.
       if (!strict && error instanceof CommandFailed && error.wasLost)
         await releaseAfterLoss(held, session, session.ttlMs)
-      // Close the session, which frees the key or marks a strict key as unknown. During an outage, closing
-      // gives up sooner than recording the failure would.
+      // Close the session rather than record the failure, because closing gives up sooner during an outage.
+      // That frees the key, or marks a strict key's outcome as unknown.
       else if (!strict || !isNotDone) await Promise.all([held.release(), session.keeper.close()])
       throw isNotDone ? new NotDoneError('the command did nothing', { cause: error }) : error
     }
@@ -188,8 +188,8 @@ async function runOnce(
 }
 
 /**
- * Prints `text` and returns the exit code for a success without stored output. That is an error if the shell
- * has truncated a file on stdout and the command did not run to refill it.
+ * Prints `text`, and returns the exit code for a success whose output was not stored. The code is nonzero if
+ * our stdout is a truncated file, and the command did not run to refill it.
  */
 function exitCodeWithoutOutput(text: string, hasRun: boolean): number {
   const isMissed = !hasRun && replacesFile(process.stdout.fd)

@@ -94,7 +94,7 @@ async function show({ setQuota, json = false }: ResultsFlags, self: Command): Pr
 }
 
 /**
- * Resolves with undefined if there is no leader or a node is too old, so that the total can still be shown.
+ * Resolves with undefined if there is no leader or a node is too old. The caller then shows only the total.
  */
 async function largestUsers(addresses: readonly string[]): Promise<ListResultUsersResponse | undefined> {
   using calls = new ClusterCalls(addresses)

@@ -9,7 +9,7 @@ import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
 import { Interventions } from '../sessions/interventions.js'
 
-/** The limit of `--note`, which leaves room for the verdict that precedes it. */
+/** The limit of `--note`, which leaves room for the prefix "settled as …". */
 const NOTE_BYTES_MAX = 200
 
 const HELP = `

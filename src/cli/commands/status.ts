@@ -24,7 +24,7 @@ import { missingVotersText } from '../printing/missing-voters.js'
 import { print, printJson } from '../printing/print.js'
 
 const REPLY_MS_MAX = 2_000
-/** The limit of repeated requests to a load balancer, enough for round-robin over seven nodes. */
+/** The most repeated requests to a load balancer: enough for round-robin to reach seven nodes. */
 const REPEATS_MAX = 7
 const POLL_MS = 200
 const DAY_MS = 86_400_000
@@ -103,7 +103,7 @@ async function votersWarning(connector: NodeConnector, reports: readonly Report[
   }
 }
 
-/** Returns a warning if a TLS cluster has access control off. A refused call means that it is on. */
+/** Returns a warning if a TLS cluster has access control off, and none if the policy is unreadable. */
 async function accessWarning(
   connector: Pick<Connector, 'call'>,
   reports: readonly Report[],
@@ -120,8 +120,8 @@ async function accessWarning(
 }
 
 /**
- * Asks the nodes at `addresses` for their status, and then all members that they know. While members are
- * missing, it retries an address that is not a member's, in case it is a load balancer.
+ * Asks the nodes at `addresses` for their status, and then all members that they know. If some members don't
+ * reply, a non-member address is asked repeatedly, in case it is a load balancer.
  */
 export async function askAll(
   connector: Pick<Connector, 'call'>,

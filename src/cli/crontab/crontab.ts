@@ -53,8 +53,8 @@ class CrontabReader implements Crontab {
   readonly #lineOfName = new Map<string, number>()
   #line = 0
   /**
-   * The time zone for the next job. Empty if none is set, and undefined once a time zone problem was
-   * reported.
+   * The time zone for the next job: '' if none is set, and undefined after a time zone error, which is
+   * reported only once.
    */
   #timeZone: string | undefined = ''
   /** The job comment that still awaits its job line. `comment` is undefined if the comment was invalid. */

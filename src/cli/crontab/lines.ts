@@ -59,14 +59,14 @@ function unescaped(text: string): string {
 }
 
 /**
- * Rewrites the time fields to preserve two rules of cron, which treats every field that starts with `*` as a
- * wildcard.
+ * Rewrites the time fields so that the cluster reads them as cron does. To cron, any field that starts with
+ * `*` is a wildcard.
  */
 function spellingOf(times: string): string {
   const fields = fieldsOf(CronTimes.of(times, 'UTC').expression)
   let [minute, hour, day, month, weekday] = fields as [string, string, string, string, string]
-  // Without a wildcard minute or hour, cron runs a job only once when daylight saving time changes. The
-  // cluster does that for lists, so expand steps into lists.
+  // When daylight saving time changes, cron runs a job only once if neither minute nor hour is a wildcard.
+  // The cluster does the same for lists, so expand steps into lists.
   if (!minute.startsWith('*') && !hour.startsWith('*')) {
     if (/[*/]/.test(minute)) minute = readValues(MINUTE, minute).join(',')
     if (/[*/]/.test(hour)) hour = readValues(HOUR, hour).join(',')

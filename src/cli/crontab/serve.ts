@@ -18,7 +18,7 @@ export async function serveCrontab(jobs: readonly CrontabJob[], service: Crontab
   const { addresses, ttl, finishMs } = service
   const output = new SharedOutput()
   const commands = jobs.map((job) => toCommand(job, service, output))
-  // Ignore these signals, which don't say which job they are for and would otherwise end the service.
+  // Ignore these signals, which would end the service. They can't be forwarded, because they name no job.
   for (const signal of ['SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
   const request = { addresses, ttl, command: [], target: 'the cluster', lazy: true }
   try {

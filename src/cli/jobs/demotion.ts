@@ -2,9 +2,9 @@
  * Decides whether `--on-lost` still has to run (is "owed"), and which process runs it. This module has no
  * clock and touches no process.
  *
- * The wrapper runs all hooks, and keeps sending this state to its supervisor. If the wrapper dies or falls
- * silent, the supervisor continues from the last state. A wrapper that resumes continues from the
- * supervisor's report.
+ * The wrapper (the lock's holder) normally runs the hooks, and keeps sending this state to its supervisor
+ * process. If the wrapper dies or freezes, the supervisor takes over, and reports back in case the wrapper
+ * resumes.
  */
 import type { LineProcesses, ShellLine } from './hooks.js'
 
@@ -24,7 +24,7 @@ export interface DemotionState {
   key: string
   /** The `--on-lost` hook, while it still has to run. */
   hook?: ShellLine
-  /** True if `--on-lost` has not started in this term, so it must start by the lock's deadline. */
+  /** True if `--on-lost` has not started since the grant, so it must start by the lock's deadline. */
   isUrgent?: boolean
   /** The wrapper counts as frozen at this time, unless it sends another message. */
   dueAtMs: number
@@ -49,12 +49,12 @@ export type DemotionEvent =
   | { readonly type: 'alive'; readonly lostAtMs: number; readonly overdueAtMs: number }
   /** The wrapper is about to start a hook, or has started it as `pid`. */
   | ({ readonly type: 'hookStarting' | 'hookStarted'; readonly hook: ShellLine } & LineProcesses)
-  /** `caughtUp` means that the wrapper has waited for the result of a takeover. */
+  /** `caughtUp`: the wrapper has finished waiting for the supervisor's `--on-lost`. */
   | { readonly type: 'hookEnded' | 'cancelled' | 'caughtUp' | 'supervisorEnded' }
   | { readonly type: 'reported'; readonly takeover: DemotionTakeover }
   /**
-   * The supervisor has received the wrapper's state, or undefined if `--on-lost` need not run. `received`,
-   * `tick` and `abandoned` occur only in the supervisor.
+   * `received` carries the wrapper's state, or undefined if `--on-lost` need not run. This event, `tick` and
+   * `abandoned` occur only in the supervisor.
    */
   | { readonly type: 'received'; readonly state: DemotionState | undefined }
   | { readonly type: 'tick' | 'abandoned' }

@@ -13,7 +13,7 @@ import { type HookStream, withRelayedOutput } from './relayed-output.js'
 
 export const SHELL = '/bin/sh'
 /**
- * How long to wait for processes to die after SIGKILL. The wait is short, because `--on-lost` may be next.
+ * How long to wait for processes to die after SIGKILL. The wait is short, because it may delay `--on-lost`.
  */
 const KILL_MS = 300
 const POLL_MS = 20

@@ -15,10 +15,10 @@ interface DrivenJob {
 }
 
 /**
- * Drives the lifecycle of jobs with the real clock and real processes. Nothing else signals a job.
+ * Drives the lifecycle of jobs with the real clock and real processes.
  *
- * All jobs of a wrapper lose their locks together, and must be killed by the same deadline. So they share one
- * tick, which reads the process table once.
+ * All jobs share one tick, which reads the process table only once, because they lose their locks together
+ * and must all be killed in time.
  */
 export class JobDriver {
   readonly #jobs = new Map<string, DrivenJob>()

@@ -15,8 +15,8 @@ export const SUPERVISOR = 'supervisor'
 const SUPERVISED_MARK = new RegExp(`LOCKKEEPER_JOB_\\w+(?==${SUPERVISOR})`)
 
 /**
- * Returns a unique name for an environment variable that marks a job's processes. A command under two locks
- * thus has both marks.
+ * Returns a name for an environment variable that marks a job's processes. It is unique, so a command under
+ * two nested locks inherits both marks.
  */
 export function newMark(): string {
   return `LOCKKEEPER_JOB_${randomBytes(8).toString('hex')}`
@@ -50,7 +50,7 @@ export class JobProcesses {
    * The processes last found for each marker variable, so that a process stays known when its parent ends.
    */
   readonly #known = new Map<string, Set<string>>()
-  /** Once this is true, an unrelated process may reuse the leader's pid. */
+  /** True once the main process's group and session are gone, so its pid may be reused. */
   #isLeaderGone = false
   #listed: readonly JobProcess[] = []
 
@@ -80,8 +80,8 @@ export class JobProcesses {
   }
 
   /**
-   * Signals a group and the members that have left it. A member that handles the signal may leave in
-   * response, as with `exec timeout`, and must not be signalled twice.
+   * Signals a group, and separately each member that has left it. A member that handles the signal is checked
+   * only beforehand: it may leave in response, as with `exec timeout`, and be signalled twice.
    */
   #signalGroup(group: number, signal: NodeJS.Signals): void {
     const members = this.#listed.filter((each) => each.group === group)

@@ -17,12 +17,12 @@ import type { JobEvent, JobProcess, JobState, SignalOrder } from './state.js'
 export const LINGER_MS = 2_000
 /**
  * How long background processes may run after a successful command. Without a limit, a forgotten tunnel would
- * block every later run.
+ * keep the lock forever.
  */
 export const BACKGROUND_MS = 60_000
 /**
- * A command that exits this soon after a signal counts as stopped by it. A later exit does not, because
- * servers survive SIGHUP and prompts survive Ctrl-C.
+ * A command that exits this soon after a signal counts as stopped by it. A later exit may be unrelated,
+ * because servers survive SIGHUP and prompts survive Ctrl-C.
  */
 const REACTION_MS = 10_000
 /**
@@ -30,7 +30,8 @@ const REACTION_MS = 10_000
  */
 const DUPLICATE_MS = 100
 /**
- * For this long after a stop signal, a repeat does not escalate, and remaining processes are not reported.
+ * For this long after a stop signal, a second one does not escalate, and remaining processes are not
+ * reported.
  */
 export const QUIET_MS = 500
 /** The delay before reporting the processes that a stop signal did not reach. */
@@ -97,8 +98,8 @@ class JobStep {
         break
       case 'abandoned':
         state.isAbandoned = true
-        // Kill the helper shell that lent the job the terminal, or it would take the terminal from the user's
-        // shell when the job ends.
+        // Kill the helper shell that lent the job the terminal. When the job ends, that shell would take the
+        // terminal from the user's shell.
         if (state.leader?.shell !== undefined && !state.hasExited)
           this.signals.push([state.leader.shell, 'SIGKILL'])
         this.#lose()
@@ -139,8 +140,8 @@ class JobStep {
   }
 
   /**
-   * Sends a repeated stop signal. Processes that ignore it, as a shell's background jobs ignore SIGINT, get
-   * SIGTERM unless the main process ignores it too.
+   * Sends a repeated stop signal. Processes that ignore it (as background jobs ignore SIGINT) get SIGTERM,
+   * unless the main process is one of them.
    */
   #insist(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     const main = this.#all.find(({ pid }) => pid === this.state.leader?.pid)
@@ -182,9 +183,7 @@ class JobStep {
     return this.nowMs - firstAtMs >= QUIET_MS
   }
 
-  /**
-   * The time of the earlier Ctrl-C, if it still counts: it is recent, or a process that it missed still runs.
-   */
+  /** The time of the earlier Ctrl-C, if that is recent or a process that it did not reach still runs. */
   get #interruptedAtMs(): number | undefined {
     const { interrupt } = this.state
     if (interrupt === undefined) return undefined
@@ -200,8 +199,8 @@ class JobStep {
     state.wasSignalled = hasReacted
     if (state.stop !== undefined || hasReacted || (signal !== null && endsJobs(signal))) this.#drain()
     else if (signal === 'SIGKILL') {
-      // Don't drain: nobody asked the job to stop, so nobody would send the further signal that ends
-      // draining.
+      // End the remaining processes rather than wait: nobody asked the job to stop, so nobody would send a
+      // second signal to end the wait.
       state.how = 'killed'
       this.#endLeftovers()
     } else if (state.leavesRunning) state.phase = 'ended'
@@ -240,8 +239,8 @@ class JobStep {
     const askedAtMs = state.stop?.atMs ?? state.interrupt?.atMs ?? Infinity
     if (state.missed !== undefined || this.nowMs < askedAtMs + MISSED_MS) return
     const { stop, received, leader } = state
-    // In the main group, report only processes that ignore the signal, because the others may have been
-    // started since, to clean up.
+    // In the main process's group, report only processes that ignore the signal. The others may be clean-up
+    // commands that started later.
     const others =
       stop === undefined
         ? this.#missedByInterrupt
@@ -272,8 +271,8 @@ class JobStep {
   }
 
   /**
-   * Kills leftover `sleep` processes, such as a stopped watchdog's. Signals each pid rather than the group,
-   * to spare any process that the listing missed.
+   * Kills `sleep` processes if nothing else is left of the main group, as after stopping a watchdog.
+   * Signalling each pid spares any process that the listing missed.
    */
   #endLoneSleeps(): void {
     if (this.state.backgroundUntilMs === undefined || this.#hasBackgroundWork) return
@@ -281,8 +280,8 @@ class JobStep {
   }
 
   /**
-   * True if the main group has a process other than `sleep`. If work follows a `sleep`, the shell that runs
-   * both is in the group.
+   * True if the main group has a process other than `sleep`. For `sleep 5; work`, the waiting shell is such a
+   * process.
    */
   get #hasBackgroundWork(): boolean {
     return this.#group.some(({ isSleep }) => !isSleep)
@@ -377,7 +376,8 @@ class JobStep {
   }
 
   /**
-   * The processes to signal directly. Nested jobs are excluded, because their own wrapper forwards signals.
+   * The processes to signal directly. Nested `lockkeeper` jobs are excluded, because their own wrapper
+   * forwards signals.
    */
   get #reachable(): readonly JobProcess[] {
     return this.#all.filter(({ isNested, group }) => !isNested || group === this.state.leader?.pid)
@@ -399,8 +399,8 @@ class JobStep {
   }
 
   /**
-   * The surviving daemons to warn about. There are none after a normal exit, when other groups are expected
-   * to keep running.
+   * The surviving daemons to warn about. Empty after a normal exit, when daemons are expected to keep
+   * running.
    */
   get #spared(): readonly JobProcess[] {
     const remaining = this.#remaining

@@ -56,7 +56,7 @@ function parseStat(line: string): ProcessStat {
     group: Number(group),
     session: Number(session),
     startedAt: Number(startedAt),
-    // Check the thread count too, because the state is only the first thread's.
+    // `state` describes only the first thread, so check that no other thread runs.
     isZombie: state === 'Z' && threads === '1',
     ignored: (['SIGINT', 'SIGQUIT', 'SIGTSTP'] as const).filter(
       (signal) => Number(ignoredMask) & (1 << (constants.signals[signal] - 1)),

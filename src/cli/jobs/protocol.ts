@@ -47,8 +47,7 @@ export function readJsonLines<T>(input: Readable, onValue: (value: T) => void): 
 
 /**
  * Returns the supervisor's process titles while it ends the wrapper's hook and while it runs `--on-lost`. A
- * new wrapper finds it by these titles, which need no writable directory and vanish with the process. Linux
- * keeps only 15 characters.
+ * new wrapper finds the supervisor by them. They must fit in Linux's 15 characters.
  */
 export function titlesOf(key: string): [endingHook: string, demoting: string] {
   return [`ending-${key}`, `demote-${key}`]

@@ -2,8 +2,8 @@
 import type { JobProcess } from './state.js'
 
 /**
- * Returns the orphaned workers that still need a stop signal, with their descendants in the same group. Like
- * the main process, an orphan must stop its other groups itself.
+ * Returns the orphaned workers that still need a stop signal, with their descendants in the same process
+ * group. Descendants in other groups are left for the orphan to stop.
  */
 export function orphansIn(
   all: readonly JobProcess[],
@@ -19,9 +19,8 @@ export function orphansIn(
 }
 
 /**
- * Returns the descendants of the main process that Ctrl-C misses. The jobs of an interactive shell are left
- * out, because Ctrl-C at its prompt only clears the line. Such a shell ignores SIGTSTP, as job control
- * requires.
+ * Returns the descendants of the main process that Ctrl-C does not reach. The jobs of an interactive shell
+ * (one that ignores SIGTSTP) are left out, because Ctrl-C at its prompt only clears the line.
  */
 export function missedByTerminal(all: readonly JobProcess[], main: number): JobProcess[] {
   const found = new Set(all.filter(({ pid }) => pid === main))
@@ -31,8 +30,8 @@ export function missedByTerminal(all: readonly JobProcess[], main: number): JobP
 }
 
 /**
- * Filters out daemons. A nested job always has its own session, so it counts as a daemon only if its wrapper
- * is one.
+ * Filters out daemons, which are recognized by having their own session. A nested `lockkeeper` job has one
+ * too, so it counts as a daemon only if its wrapper does.
  */
 export function withoutDaemons(all: readonly JobProcess[]): JobProcess[] {
   const daemons = new Set(all.filter((each) => each.hasLeftSession && !each.isNested).map(({ pid }) => pid))

@@ -13,9 +13,15 @@ import { isSameStream, openPipe } from '../printing/streams.js'
 
 /** The relay's script. It drops what it cannot write, and ends when all writers have closed the pipe. */
 const RELAY = 'trap "" HUP INT QUIT TERM; until cat; do read -r dropped || break; done'
-/** How long to wait for a relay after its hook. One that takes longer is stalled, or serves a daemon. */
+/**
+ * How long to wait for a relay after its hook ends. A slower relay is stalled, or a daemon keeps its pipe
+ * open.
+ */
 const FLUSH_MS = 500
-/** Output is dropped while this many relays run, because each retry of a hook may leave a stalled relay. */
+/**
+ * While this many relays run, further output is dropped. Otherwise stalled relays would pile up as a hook is
+ * retried.
+ */
 const RELAYS_MAX = 16
 let relayCount = 0
 
@@ -41,7 +47,10 @@ export async function withRelayedOutput<T>(
   }
 }
 
-/** Starts a relay to `stream`. Falls back to the stream itself if it is a terminal, or no relay can start. */
+/**
+ * Starts a relay to `stream`, or drops the output at `RELAYS_MAX`. Uses the stream directly if it is a
+ * terminal, or the relay fails to start.
+ */
 async function relayTo(stream: HookStream): Promise<OutputRelay> {
   if (typeof stream !== 'number' || isatty(stream)) return { input: stream }
   if (relayCount >= RELAYS_MAX) return { input: 'ignore' }

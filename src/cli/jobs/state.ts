@@ -93,8 +93,8 @@ export interface JobState extends JobPlan {
   /** True if the command ended in response to a signal that the wrapper saw. */
   wasSignalled?: boolean
   /**
-   * How the job ended. `stepKilled` means exit code 137 or 143, which a script returns when a signal ends one
-   * of its steps.
+   * How the job ended. `stepKilled` means exit code 137 or 143, which a script returns when a signal kills
+   * one of its commands.
    */
   how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'overdue' | 'lost'
   leader?: JobLeader

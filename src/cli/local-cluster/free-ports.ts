@@ -29,8 +29,8 @@ export function isFree(port: number): Promise<boolean> {
 }
 
 /**
- * Reserves `port` by binding a UDP port, which the system frees when the process ends. The UDP port is
- * shifted above the range, because a server may use both protocols on `port`.
+ * Reserves `port` by binding a UDP port, which the system frees when the process ends. That UDP port lies
+ * above the range, because a server may need UDP on `port` itself.
  */
 function reserve(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {

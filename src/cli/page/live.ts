@@ -13,8 +13,8 @@ const EVERY_MS = 1_000
 /** At most this share of the time is spent reading the cluster, because there may be thousands of locks. */
 const READING_SHARE = 1 / 5
 /**
- * The cost of a read is measured as the fastest of this many reads, because a slow one may have waited for
- * the network or an election.
+ * The fastest of this many reads counts as a read's cost, because a slow one may have waited for the network
+ * or an election.
  */
 const READS_COMPARED = 3
 
@@ -26,8 +26,8 @@ export function readAgain(): void {
 }
 
 /**
- * Reads every second while the page is visible, and at once when `key` changes. A hidden page reads every
- * `hiddenEveryMs`.
+ * Calls `read` about every second while the page is visible, and at once when `key` changes. A hidden page
+ * reads every `hiddenEveryMs`.
  */
 export function useLive<Value>(
   read: () => Promise<Value>,

@@ -68,10 +68,7 @@ function Page() {
   )
 }
 
-/**
- * Rereads all views when the cluster recovers. Reads begun during the outage may be slow, and "Healthy" must
- * not appear above stale data.
- */
+/** Rereads all views when the cluster recovers, so that "Healthy" does not appear above stale data. */
 function useReadAfterRecovery(reports: readonly Report[] | undefined): void {
   const isDown = reports !== undefined && !isHealthy(reports)
   useEffect(() => (isDown ? readAgain : undefined), [isDown])

@@ -5,7 +5,7 @@ import { claimHistory } from './claim-history.js'
 import type { Nodes } from './nodes.js'
 
 const PAGE_SIZE = 1_000
-/** More names would take too long to read every second. */
+/** The most names that the page reads every second. */
 export const NAMES_MAX = 10_000
 
 /**

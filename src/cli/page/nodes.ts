@@ -8,7 +8,7 @@ const REPLY_MS_MAX = 3_000
 /** The URL of the node that served the page. Behind a reverse proxy, it may include a path. */
 const OWN_URL = new URL('.', location.href).href.slice(0, -1)
 /**
- * The key includes the URL, because one proxy may serve several clusters, which must not see each other's
+ * The token's storage key. It includes the URL, so that clusters behind one proxy don't get each other's
  * tokens.
  */
 const TOKEN_KEY = `lockkeeper-token ${OWN_URL}`
@@ -65,7 +65,7 @@ export class Nodes {
     return response.decode(reply.body)
   }
 
-  /** Resolves with one node's metrics and their URL. */
+  /** Resolves with the metrics of any one node, and the URL that served them. */
   async metrics(): Promise<{ url: string; text: string }> {
     const reply = await this.#ask('/metrics')
     return { url: reply.url, text: textOf(reply) }

@@ -83,8 +83,8 @@ function resultsWarning(reports: readonly Report[]): string[] {
 }
 
 /**
- * With fewer results than this, their average size is unreliable, so the heap estimate assumes large results,
- * which have the least overhead.
+ * With fewer stored results than this, their average size is unreliable, so the heap estimate ignores the
+ * overhead per result.
  */
 const TYPICAL_RESULTS_MIN = 100
 

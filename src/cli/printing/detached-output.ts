@@ -6,8 +6,8 @@ import { systemClock } from '../../platform/clock.js'
 import { writeInBackground } from './streams.js'
 
 /**
- * The most characters that wait for a slow reader; further lines are dropped. They must fit in one
- * environment variable.
+ * The most characters queued for a slow reader; further lines are dropped. `writeInShell` passes the whole
+ * queue in one environment variable.
  */
 const WAITING_LENGTH_MAX = 32 * 1024
 const STALLED_MS = 1_000
@@ -58,8 +58,8 @@ export class DetachedOutput {
 }
 
 /**
- * Writes through a shell unless `fd` is a file. A pipe becomes blocking once a hook inherits it, and Node.js
- * cannot exit while a thread is blocked.
+ * Writes through a child shell unless `fd` is a file. A thread could block on a pipe that a hook has
+ * inherited, and Node.js could then not exit.
  */
 function tryWrite(fd: number, text: string): Promise<boolean> {
   const inThread = (): Promise<boolean> =>

@@ -40,7 +40,7 @@ export function healthOf(reports: readonly Report[]): ClusterHealth {
  * node.
  */
 function withHealth(row: NodeRow, rows: readonly NodeRow[], isLed: boolean): NodeHealth {
-  // A candidate counts as working only if there is no leader, because otherwise it must be partitioned.
+  // A candidate counts as working only without a leader. If there is one, the candidate is cut off from it.
   const isWorking = WORKING_ROLES.includes(row.role) || (!isLed && row.role === 'candidate')
   if (row.role !== UNREACHABLE) return { ...row, isUp: isWorking }
   const members = rows.flatMap(({ status }) => status?.topology?.members ?? [])
@@ -49,7 +49,8 @@ function withHealth(row: NodeRow, rows: readonly NodeRow[], isLed: boolean): Nod
 }
 
 /**
- * Says how many failures the cluster tolerates, unless a running node did not reply and so may be a learner.
+ * Says how many failures the cluster tolerates. Says nothing if a running node did not reply, because it may
+ * not be a voter.
  */
 function marginText(nodes: readonly NodeHealth[]): string[] {
   if (nodes.some(({ isUp, status }) => isUp && status === undefined)) return []

@@ -13,8 +13,7 @@ export interface Condition {
 const SLOW_WAIT_MS = 5_000
 const LONG_WAIT_MS = 60_000
 /**
- * Matches the session labels of Redis and etcd clients. Their locks always have a value, but are not
- * elections.
+ * Matches the session labels of Redis and etcd clients, whose locks can have a value without being elections.
  */
 const ADAPTER_LABEL = /^(redis|etcd) /
 

@@ -59,8 +59,8 @@ export function figuresBetween(before: Counters, after: Counters): LockReading |
 }
 
 /**
- * Estimates a quantile as the lowest possible mean wait in its bucket, so it never exceeds the longest wait.
- * The buckets are too wide to interpolate: one wait of 63 s would become 298 s.
+ * Estimates a quantile as the lowest mean wait that its histogram bucket can have, given the sum of all
+ * waits. The buckets are too wide to interpolate: one wait of 63 s would become 298 s.
  */
 function quantile(part: number, before: Counters, after: Counters): number {
   const bounds = [...after.waits.keys()].sort((one, other) => one - other)

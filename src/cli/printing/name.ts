@@ -34,7 +34,8 @@ export function unavailability({ suspension, cooldownLeftMs }: NameInfo): string
  * working.
  */
 export function cooldownRemedy({ name, unknownKey }: NameInfo): string {
-  // Don't suggest ending this cooldown: the next caller would repeat the work.
+  // If the outcome of a `once` key is unknown, don't suggest ending its cooldown: the next caller would
+  // repeat the work.
   if (unknownKey !== undefined)
     return 'Its host may still record the outcome of its work. If it does not, run "lockkeeper settle"'
   // Suggest no command for such a name, because `lock` would take it for an option.

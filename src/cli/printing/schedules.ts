@@ -135,7 +135,7 @@ export function runColumnsOf(schedule: ScheduleState): Column<ScheduleRun>[] {
   ]
 }
 
-/** Keeps any milliseconds, which a manual run can have and `--due` needs. */
+/** Formats a due time with its milliseconds, if any, because `--due` needs the exact time. */
 export function dueTimeText(dueMs: number): string {
   return new Date(dueMs).toISOString().replace('T', ' ').replace('.000', '')
 }

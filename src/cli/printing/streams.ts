@@ -7,8 +7,8 @@ import { promisify } from 'node:util'
 const RETRY_MS = 2
 
 /**
- * Writes from another thread, because `process.stdout` and `process.stderr` can block on a slow reader, and
- * the lock would be lost.
+ * Writes from another thread. `process.stdout` and `process.stderr` can block on a slow reader, which would
+ * stop the lock's renewals.
  */
 export async function writeInBackground(fd: number, bytes: Buffer): Promise<void> {
   for (let done = 0; done < bytes.length;) {
@@ -32,7 +32,7 @@ export interface PipeEnds {
   readonly writer: number
 }
 
-/** Opens a real pipe. Resolves with undefined if that is impossible, and `spawn` must create its own. */
+/** Opens a real pipe. Resolves with undefined if that is impossible; callers then use `spawn`'s 'pipe'. */
 export async function openPipe(): Promise<PipeEnds | undefined> {
   return process.platform === 'linux' ? await openPipeOfShell().catch(() => undefined) : undefined
 }

@@ -1,4 +1,4 @@
-/** How much attention something needs. It selects a colour, which must only repeat what the text says. */
+/** How much attention something needs. It selects a colour, which must never be the only sign of a state. */
 export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'paused' | 'quiet'
 
 export interface Column<Row> {

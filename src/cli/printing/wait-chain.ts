@@ -4,7 +4,7 @@ import type { ClaimInfo, NameInfo } from '../../client/index.js'
 export interface WaitingHolder {
   readonly holder: ClaimInfo
   readonly waits: readonly ChainWait[]
-  /** Set if `waits` is left empty because these waits are shown at an earlier holder, or form a cycle. */
+  /** Why `waits` is left empty: the session's waits are shown at an earlier holder, or form a cycle. */
   readonly repeated: { readonly text: string; readonly isCircle: boolean } | undefined
 }
 

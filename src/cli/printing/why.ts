@@ -26,7 +26,7 @@ export function whyText(name: string, names: readonly NameInfo[]): string {
   return lines.map(printable).join('\n')
 }
 
-/** Describes the name's use, where that explains a wait or its absence. */
+/** Describes a cooldown, election, stored result or group on the name. */
 function useLines(state: NameInfo): string[] {
   const { storedResult, storedResultLeftMs, memberCount, cooldownLeftMs } = state
   return [

@@ -15,12 +15,15 @@ export function hasLostTerminal(): boolean {
 }
 
 /**
- * True if this process is meant to outlive its terminal, as under nohup. Node.js resets nohup's ignored
- * SIGHUP, so the only clue is that no output goes to the terminal.
+ * True if this process is meant to outlive its terminal, as under nohup. We infer that from the redirected
+ * output, because Node.js resets an ignored SIGHUP.
  */
 export const outlivesTerminal = !writesToTerminal && (hadTerminal ?? true)
 
-/** SIGUSR1 would open the debugger of Node.js to all users of the machine, and SIGHUP would undo nohup. */
+/**
+ * Ignores SIGUSR1, which would open the debugger of Node.js to all users of the machine. Under nohup, ignores
+ * SIGHUP too.
+ */
 export function ignoreStraySignals(): void {
   process.on('SIGUSR1', () => {})
   if (outlivesTerminal) process.on('SIGHUP', () => {})

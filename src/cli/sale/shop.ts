@@ -73,8 +73,8 @@ export class Shop implements AsyncDisposable {
   }
 
   /**
-   * A read records its token too. Otherwise an earlier holder could write between this read and the write
-   * based on it.
+   * A read records its token too. Otherwise an earlier holder's write would be accepted between this read and
+   * the reader's own write.
    */
   #read(server: number, token: number): number {
     this.#greatestToken = Math.max(this.#greatestToken, token)

@@ -49,7 +49,8 @@ type DevRun = (config: NodeConfig) => Promise<void>
 function onHost(config: NodeConfig, address: Address): NodeConfig {
   const moved = (own: string): string => `${address.host}:${parseAddress(own)!.port}`
   const ports = { client: moved(config.client), redis: config.redis && moved(config.redis) }
-  // Listen on a wildcard without announcing it, because nobody can connect to one.
+  // For a wildcard host, listen there but announce the loopback addresses, because clients can't connect to a
+  // wildcard.
   const changes = { admin: moved(config.admin!), ...(isWildcard(address) ? { listen: ports } : ports) }
   return { ...config, ...changes, nodes: config.nodes.map((node) => ({ ...node, ...changes })) }
 }

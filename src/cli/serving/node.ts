@@ -60,7 +60,7 @@ function readyLine({ id, clusterId, peer, admin, data }: NodeConfig, clientAddre
  * counts only on a terminal, because service managers send it to ask for a reload.
  */
 function stopRequest(logger: Logger): AbortSignal {
-  // PID 1, as in a container, needs its listener, because it ignores signals without one.
+  // PID 1, as in a container, must keep its SIGTERM listener, because it ignores signals that have none.
   const endsBySystem = process.pid !== 1
   const stop = new AbortController()
   let isRequested = false
@@ -73,8 +73,8 @@ function stopRequest(logger: Logger): AbortSignal {
     isRequested = true
     // Defer the stop, so that an already pending second signal is handled first.
     setImmediate(() => {
-      // Restore SIGTERM's default action, which works even if the event loop is blocked. Do so before
-      // printing the hint, because a signal that arrives just before this line is lost.
+      // Restore SIGTERM's default action, which works even if the event loop is blocked. Do so before asking
+      // for a second signal, because removing the listener discards a pending one.
       if (endsBySystem) process.removeAllListeners('SIGTERM')
       nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
       stop.abort()
@@ -84,8 +84,8 @@ function stopRequest(logger: Logger): AbortSignal {
 }
 
 /**
- * Ends the process by a signal after its exit listeners, because a normal exit waits for threads that may
- * hang on a stalled disk. PID 1 is immune to that signal.
+ * Runs the exit listeners, and then kills this process with a signal, because a normal exit waits for threads
+ * that may hang on a stalled disk. PID 1 ignores that signal.
  */
 function exitAtOnce(signal: EndSignal): never {
   // Avoid SIGQUIT, which would dump the whole heap into a core file.

@@ -17,8 +17,7 @@ import { blockingReason } from '../printing/name.js'
 import type { CliSession } from './session.js'
 
 /**
- * The pause is short, because a failed connection has already taken time, and the command should requeue
- * promptly.
+ * The pause before queueing again after an outage. It is short, because the failed attempt already took time.
  */
 const OUTAGE_PAUSE_MS = 250
 const REPORT_BASE_MS = 5_000
@@ -91,10 +90,7 @@ export function statesOf(keeper: Keeper, names: readonly string[]): Promise<(Nam
   return Promise.all(names.map((name) => keeper.get(name).catch(unknown)))
 }
 
-/**
- * True if other holders explain why the names were not granted. A cooldown counts, because a minimum hold
- * appears as one.
- */
+/** True if a name is held or in cooldown (as after `--min-hold`), and none is suspended or unreadable. */
 export function areTaken(states: readonly (NameInfo | undefined)[]): boolean {
   return (
     states.every((state) => state !== undefined && state.suspension === undefined) &&

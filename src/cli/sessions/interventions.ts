@@ -24,7 +24,10 @@ type InterventionMethod =
 const SESSION_USE_MS = LIMITS.operatorTtlMs / 3
 const CLOSE_MS = 1_000
 
-/** Performs interventions exactly once, in a special session that even a full cluster accepts. */
+/**
+ * Performs each intervention at most once, despite retries. It uses an operator session, which has its own
+ * limit.
+ */
 export class Interventions implements AsyncDisposable {
   readonly #calls: ClusterCalls
   #session: SessionCredentials | undefined

@@ -40,8 +40,8 @@ const CONNECT_MS_MIN = 2_000
 const CONNECT_MS_USUAL = 1_000
 
 /**
- * Calls `use` with a session, and then closes the session. Rejects with a `CliError` after a signal, or with
- * the client library's errors.
+ * Calls `use` with a keeper (a client), and then closes the keeper. Rejects with a `CliError` after a signal,
+ * or with the client library's errors.
  */
 export async function withSession<T>(
   request: SessionRequest,
@@ -86,8 +86,8 @@ export async function openKeeper(request: SessionRequest, signal: AbortSignal): 
   const { addresses, ttl: ttlMs, waitMs, lazy = false } = request
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
-  // A blocked wrapper cannot stop its job, so `maxStallMs` is set to the TTL, which disables the renewal
-  // thread.
+  // Setting `maxStallMs` to the TTL disables the renewal thread. A blocked wrapper can't stop its job, so it
+  // should lose its lock.
   const times = { ttlMs, maxStallMs: ttlMs, lostMarginMs: lostMarginMs(ttlMs), connectTimeoutMs }
   const options = { ...times, label, signal, lazy }
   const keeper = await connect(addresses, options)

@@ -11,15 +11,12 @@ import { acquire } from '../sessions/acquire.js'
 import { type CliSession, openKeeper, quietnessOf, type SessionRequest } from '../sessions/session.js'
 import type { ElectFlags } from './options.js'
 
-/**
- * The pause is short, because a failed connection has already taken time, and the sidecar should return
- * promptly.
- */
+/** The pause before retrying after an outage. It is short, because the failed attempt already took time. */
 const OUTAGE_PAUSE_MS = 250
 const REFUSAL_PAUSE_MS = 5_000
 /**
- * Denied watches back off up to this limit, because each denial is audited, and a role may lack `watch` on
- * purpose.
+ * The longest pause before retrying a denied watch. Retries back off, because each denial is written to the
+ * audit log.
  */
 const DENIED_PAUSE_MS_MAX = 30_000
 const REPORT_BASE_MS = 5_000
@@ -65,7 +62,7 @@ export class Campaigner {
       try {
         const leadership = await this.#campaignOnce(signal)
         this.#ownToken = leadership.token
-        // Check again, because this process may have been frozen since the grant.
+        // Check that we still lead, because this process may have been frozen since the grant.
         leadership.assertHeld()
         return leadership
       } catch (error) {

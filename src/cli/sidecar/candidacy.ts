@@ -4,9 +4,9 @@
  *
  *     cleaning ──▶ idle ── healthy ──▶ campaigning ── elected ──▶ in a term ──▶ pausing ──▶ idle
  *
- * A term runs `--on-elected` and then the command. It ends in this order: /leader answers 503, the command
- * stops, `--on-lost` runs, and the name is released. After a loss, `--on-lost` runs while the command is
- * still being stopped, to save time.
+ * A term (one period as leader) runs `--on-elected` and then the command. It ends in this order: /leader
+ * answers 503, the command stops, `--on-lost` runs, and the name is released. After a loss, `--on-lost` runs
+ * while the command is still being stopped, to save time.
  *
  * Between terms, a failed `--on-lost` is retried. A retry delays only the next `--on-elected` and the exit.
  */
@@ -15,7 +15,7 @@ import type { EndSignal } from '../process/signals.js'
 
 const PAUSE_FIRST_MS = 1_000
 const PAUSE_MS_MAX = 30_000
-/** A term that lasts this long resets the backoff from earlier failures. */
+/** Leading for this long resets the backoff from earlier failures. */
 const STEADY_MS = 60_000
 
 export interface CandidacyRules {
@@ -28,7 +28,7 @@ export interface CandidacyRules {
   readonly cleansAtStart: boolean
   readonly repeatsDemotion: boolean
   readonly lockDelayMs: number
-  /** True if the lock delay exists only to cover `--on-lost`, so it is skipped once that hook succeeds. */
+  /** True if the lock delay only gives `--on-lost` time to run, so it is skipped once that hook succeeds. */
   readonly isDelayForDemotion: boolean
 }
 
@@ -75,7 +75,10 @@ export class Candidacy {
   #phase: 'cleaning' | 'idle' | 'campaigning' | 'pausing' | 'ended' = 'cleaning'
   #term: TermState | undefined
   #failedDemotion: FailedDemotion | undefined
-  /** True if the retry pause has passed, or the check has recovered, since `--on-lost` last started. */
+  /**
+   * True if a failed `--on-lost` may be retried: since it last started, the pause has passed or `--check` has
+   * recovered.
+   */
   #isRepeatDue = false
   #isHealthy: boolean
   #failedChecks = 0
@@ -227,11 +230,12 @@ export class Candidacy {
       this.#effects.push({ type: 'signalJob', signal })
       return
     }
-    // Ignore SIGHUP on a standby, because a reload is sent to all hosts.
+    // With `--forever`, a standby ignores SIGHUP, because a request to reload the command is sent to all
+    // hosts.
     const { isForever, hasCommand } = this.rules
     if (signal === 'SIGHUP' && isForever && hasCommand && this.#exitCode === undefined) return
-    // A job that is already being stopped does not get the sidecar's first signal, which it would take for a
-    // second stop request.
+    // If the job is already being stopped, don't forward the sidecar's first signal: the job would take it
+    // for a second stop request.
     if (term?.job === 'running' || (term?.job === 'stopping' && this.#exitCode !== undefined)) {
       term.job = 'stopping'
       this.#effects.push({ type: 'signalJob', signal })
@@ -276,8 +280,8 @@ export class Candidacy {
     const pauseMs = pauseMsAfter(this.#failedTerms)
     if (hasFailed) this.#failedTerms++
     this.#phase = 'pausing'
-    // Wait out the cooldown too. Otherwise a high-priority candidate would queue during it and overtake all
-    // others.
+    // Pause for the cooldown too. Otherwise this candidate could queue during the cooldown and, with a high
+    // priority, win again.
     this.#effects.push({ type: 'pause', ms: cooldownMs + pauseMs })
   }
 

@@ -18,7 +18,7 @@ export interface ElectFlags extends HoldFlags {
   readonly onElected?: string
   readonly onLostOnce?: boolean
   readonly onLostAtStart?: boolean
-  /** True if the lock delay is the default, which exists only to cover `--on-lost`. */
+  /** True if the lock delay is the default, which only gives `--on-lost` time to run. */
   readonly isDelayForDemotion?: boolean
   readonly hookTimeout: number
   readonly resignOnRequest?: boolean

@@ -151,7 +151,9 @@ class Sidecar {
     for (const effect of this.#candidacy.handle(event, systemClock.nowMs())) this.#perform(effect)
   }
 
-  /** No effect raises its event synchronously, so the effects of two events never interleave. */
+  /**
+   * An effect never raises its resulting event synchronously, so the effects of two events never interleave.
+   */
   #perform(effect: CandidacyEffect): void {
     const term = this.#term!
     switch (effect.type) {
@@ -250,7 +252,7 @@ class Sidecar {
     const term = this.#term
     if (term !== undefined && term.leadership === held) {
       this.#lose(term, 'lost')
-      // Stop the command too, because the supervisor misses one that started after its takeover.
+      // Stop the command too: if it started after the takeover, the supervisor has not stopped it.
       term.dismissal.abort()
     } else this.#handle({ type: 'repeatDue' })
   }

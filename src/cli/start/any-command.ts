@@ -6,8 +6,7 @@ import { commandName } from './command-name.js'
 import { runAndExit } from './run-and-exit.js'
 
 /**
- * Loads only the named command. Only help, completion, aliases and suggestions for unknown words need all
- * commands.
+ * Loads only the named command. Only help, completion and suggestions for unknown words need all commands.
  */
 async function programFor(args: readonly string[]): Promise<Command> {
   const name = commandName(args)

@@ -12,7 +12,7 @@ export async function runAndExit(run: (args: readonly string[]) => Promise<unkno
   } catch (error) {
     process.exitCode = reportError(error)
   }
-  // Flush stdout for a slow reader, and exit one turn later, so that a failed write is still reported.
+  // Flush stdout for a slow reader. Exit one event loop turn later, so that a failed write is still reported.
   if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve))
   setImmediate(() => process.exit())
 }

@@ -38,7 +38,7 @@ export function createSimulatedNode(environment: NodeEnvironment): Promise<Node>
       joins,
       preference,
       tokensFromClock,
-      // The clock does not advance during a simulated turn, so each turn does one step.
+      // The clock stands still within a simulated event loop turn, so any other budget would never run out.
       workBudgetMs: 0,
       metricsPrefixes: [],
     },

@@ -63,8 +63,8 @@ export class MemoryDisk {
 
   open(): MemoryNodeDisk {
     assert(this.#user === undefined, 'a disk has one user at a time')
-    // A clean stop may leave a change that a full disk refused. Settle it now, so that it does not appear at
-    // a later crash.
+    // A clean stop may leave behind a change that a full disk refused. Apply or drop it now, so that a later
+    // crash cannot apply it.
     this.#settleUnsynced()
     this.#user = new MemoryNodeDisk(this)
     return this.#user

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import type { Random } from './random.js'
 import type { SimulatedWorld } from './world.js'
 
-/** The most by which a clock's rate may be off. Real oscillators differ by 0.02 %. */
+/** The greatest error of a simulated clock's rate. Real oscillators are off by only 0.02 %. */
 export const DRIFT_MAX = 0.005
 
 export interface ProcessOptions {
@@ -132,13 +132,13 @@ export class Process {
     this.#world.plan(this.#lagMs(), () => this.take(() => this.#endTurn()))
   }
 
-  /** Actions that are added with `soon` during the loop run in the same turn, as with the real clock. */
+  /** Runs the actions of `soon`, including those added meanwhile, as the real clock does. */
   #endTurn(): void {
     for (let k = 0; k < this.#soon.length; k++) this.#soon[k]!()
     this.#soon = []
   }
 
-  /** Returns a random, occasionally long, delay for the rest of the current turn. */
+  /** Returns a random, occasionally long, delay of the event loop. */
   #lagMs(): number {
     const { busyness } = this.#options
     return this.#random.next() < busyness ? this.#random.between(1, 25) : this.#random.between(0.01, 0.3)

@@ -136,7 +136,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     if (isMeantFor(hello, this.#peers.receiver)) this.#handlers?.onHello(hello, refused === undefined)
     if (refused !== undefined) return refused
     const isMember = this.#peers.directory.addresses.has(hello.from)
-    // Refuse the peer while its disk number is being saved. It will dial again.
+    // Refuse the peer until its disk's id has been saved. It will dial again.
     if (isMember && this.#handlers?.remember(hello.from, hello.disk) !== undefined) return SAVING_DISK
     this.#parts.onAccepted(hello)
     this.#hellos.set(hello.from, frame)

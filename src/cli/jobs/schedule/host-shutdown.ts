@@ -17,7 +17,7 @@ type HostPhase =
   | { readonly type: 'serving' | 'stopping' }
   | { readonly type: 'finishing'; readonly sinceMs: number; readonly timer: Timer }
 
-/** The signals of one run, as `runWhileHeld` takes them. */
+/** The signal forwarder of one run, for `runWhileHeld`. */
 export type RunSignals = Pick<SignalForwarder, 'to' | 'interrupted' | 'hasReceived'> & Disposable
 
 export class HostShutdown implements Disposable {

@@ -49,7 +49,7 @@ export class ScheduleService {
   #keepOffering(command: ScheduledCommand): Promise<void> {
     const timing = { clock: systemClock, random: Math.random }
     const onFailure = (error: unknown): void => {
-      // An invalid schedule is fatal only if it runs alone, because it must not stop the others.
+      // An invalid schedule is fatal, except in a crontab, whose other jobs must continue.
       const isAlone = command.job.isolation === undefined
       if (!(error instanceof LockkeeperError) || (error.code === 'INVALID' && isAlone)) throw error
       this.#report(command, error)
@@ -76,7 +76,7 @@ export class ScheduleService {
     if (error !== undefined) report(error)
     else if (exitCode !== 0)
       this.#print(`the run of ${quote(held.names)} has ended with exit code ${exitCode}`)
-    // Wait until the outcome is recorded, so that the next offer cannot overtake it.
+    // Wait until the outcome is recorded before offering to run again.
     await untilSettled(run.recorded, shutdown.offersEnded)
   }
 

@@ -27,7 +27,7 @@ export async function tryOnce(
   })
   using shutdown = new HostShutdown(signals, finishMs, printInBackground)
   const { end, exitCode, error } = await runScheduled(command, held, { supervisors, shutdown })
-  // Close the keeper concurrently, which limits the wait during an outage.
+  // Close the keeper concurrently, so that an outage can't delay `finish` for long.
   const [outcome] = await Promise.all([run.finish(held, end), keeper.close()])
   if (exitCode === undefined) throw error
   if (outcome !== 'released' && end !== 'interrupted')

@@ -45,8 +45,8 @@ async function demote(state: DemotionState, cause: string, report: TakeoverListe
     `the lockkeeper of "${hook!.env.LOCKKEEPER_NAME}" ${cause}, so its supervisor runs --on-lost`,
   )
   report({ number })
-  // Let the wrapper's `--on-lost` finish or time out. Only the wrapper can see its result, so run the hook
-  // again afterwards.
+  // Let the wrapper's own `--on-lost` finish or time out. We can't see its result, so we then run the hook
+  // again.
   while (running?.flag === '--on-lost' && hostMs(systemClock) < running.untilMs && isLineRunning(running))
     await setTimeout(POLL_MS)
   if (running !== undefined && isLineRunning(running)) await killLine(running.flag, running)

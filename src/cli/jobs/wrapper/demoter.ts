@@ -26,7 +26,7 @@ const POLL_MS = 20
 /** Drives demotion.ts in the wrapper, and runs the hooks. Calls of its methods must not overlap. */
 export class Demoter {
   /**
-   * Called when the supervisor reports that it took over from this frozen wrapper. `run` then returns the
+   * Called on learning that the supervisor took over while this wrapper was frozen. `run` then returns the
    * supervisor's result.
    */
   onTakenOver: ((held: JobLocks | undefined) => void) | undefined
@@ -58,7 +58,7 @@ export class Demoter {
   }
 
   /**
-   * Records that `--on-lost` must run with `env` when the term ends, replacing any earlier such obligation.
+   * Records that `--on-lost` must run with `env` unless `cancel` is called. This replaces any earlier record.
    */
   async owe(env: NodeJS.ProcessEnv, deadlines?: { held: JobLocks; limit: JobLimit }): Promise<void> {
     const { onLost: line, hookTimeout: timeoutMs } = this.flags
@@ -167,8 +167,8 @@ export class Demoter {
   }
 
   /**
-   * Applies `event` and sends the state to the supervisor, repeating while `--on-lost` is due. Resolves on
-   * the reply, or after `REPLY_MS`.
+   * Applies `event` and sends the state to the supervisor, and again regularly until `--on-lost` is done or
+   * cancelled. Resolves on the reply, or after `REPLY_MS`.
    */
   async #tell(event?: DemotionEvent): Promise<void> {
     if (event !== undefined) this.#handle(event)

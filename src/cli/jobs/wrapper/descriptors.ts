@@ -1,16 +1,16 @@
 import { constants, fstatSync, lstatSync, readdirSync, readlinkSync } from 'node:fs'
 
 /**
- * The inherited descriptors above 2. Node.js marks them close-on-exec like its own, so they are recognized by
- * their kind. main.ts loads this module before anything opens a file, a socket or `process.stdout`.
+ * The inherited descriptors above 2. Node.js marks them close-on-exec like its own, so only their type tells
+ * them apart. main.ts loads this module before anything opens a file, a socket or `process.stdout`.
  */
 export const inheritedDescriptors: readonly number[] = (
   process.platform === 'linux' ? inheritedOnLinux() : inheritedElsewhere()
 ).filter((fd) => fd > 2)
 
 /**
- * Excludes the descriptors of Node.js's event loops: anonymous inodes, and later pipes of which this process
- * holds both ends.
+ * Lists the open descriptors, except those of Node.js's event loops: anonymous inodes, and higher-numbered
+ * pipes of which this process holds both ends.
  */
 function inheritedOnLinux(): number[] {
   const open = describeEach('/proc/self/fd', (path, fd) => ({
@@ -20,7 +20,7 @@ function inheritedOnLinux(): number[] {
   }))
   const anonymous = open.filter(({ target }) => target.startsWith('anon_inode:')).map(({ fd }) => fd)
   const pipes = open.filter(({ fd, target }) => fd > Math.min(...anonymous) && target.startsWith('pipe:'))
-  // Keep pipes that the parent has too, because make's jobserver also passes both ends of a pipe.
+  // A pipe that the parent has too is inherited, even if we hold both ends, as with make's jobserver.
   const ofParent = describeEach(`/proc/${process.ppid}/fd`, (path) => readlinkSync(path))
   const ownPipes = pipes.filter(
     ({ target, isWritable }) =>

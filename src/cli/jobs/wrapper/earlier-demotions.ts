@@ -16,8 +16,8 @@ export function demotionKey(names: readonly string[], value: string): string {
 }
 
 /**
- * Waits for earlier supervisors on this host to finish `--on-lost` for the same name and value, so that the
- * hook does not undo a new term.
+ * Waits for earlier supervisors on this host to finish `--on-lost` for the same name and value, so that their
+ * hook does not undo the new holder's work.
  */
 export class EarlierDemotions {
   readonly #titles: readonly string[]

@@ -65,8 +65,8 @@ export async function runAndRelease(
 }
 
 /**
- * Runs the command, and stops it if `held` is lost or its limit is reached. `onLoss` is then called at once,
- * possibly more than once.
+ * Runs the command, and stops it if `held` is lost or `--max-hold` is reached. `onLoss` is then called at
+ * once, possibly more than once.
  */
 export async function runWhileHeld(
   held: JobLocks,
@@ -171,7 +171,8 @@ export function printReleaseRequests(held: JobLocks, print = printInBackground):
 }
 
 export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: JobLimit): string {
-  // The signal may have no reason yet, because the supervisor can notice the deadline before the client.
+  // `signal.reason` may still be unset, because the supervisor can notice the deadline before the client
+  // library does.
   const error: unknown = kind === 'overdue' ? limit.reason : (signal.reason ?? 'it was not renewed in time')
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
 }

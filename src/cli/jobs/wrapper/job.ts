@@ -15,8 +15,8 @@ export interface WrappedJob extends JobFlags {
   /** Overrides for the user's environment. `undefined` removes a variable. */
   readonly variables?: NodeJS.ProcessEnv
   /**
-   * If this is absent, the job shares the wrapper's directory, descriptors and terminal, and gets all its
-   * signals.
+   * If this is absent, the job shares the wrapper's directory, descriptors and terminal, and also gets
+   * signals such as SIGUSR1.
    */
   readonly isolation?: JobIsolation
 }

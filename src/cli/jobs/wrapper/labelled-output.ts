@@ -9,7 +9,8 @@ const LINE_BYTES_MAX = 32 * 1024
 /** How long to wait for the output of processes that outlive the job. */
 const STRAY_OUTPUT_MS = 1_000
 /**
- * The allowance for output that is read after a job ends. It exceeds what its pipes and streams can buffer.
+ * After a job ends, this much output is read without backpressure. It exceeds what the job's pipes and
+ * streams can buffer.
  */
 const REST_BYTES_MAX = 2 * 1024 * 1024
 /** In this encoding each byte is one character, so output that is not UTF-8 passes unchanged. */

@@ -3,7 +3,10 @@ const MARGIN_MS = 2_000
 const MARGIN_SHARE = 1 / 5
 /** The client caps the margin at this share of the TTL, to leave time for renewals. */
 const MARGIN_SHARE_MAX = 1 / 3
-/** The command's share of the margin. The rest covers late timers, SIGKILL itself and clock differences. */
+/**
+ * The share of the margin that the command gets for stopping. The rest covers late timers, SIGKILL itself and
+ * clock differences.
+ */
 const GRACE_SHARE = 0.7
 const GRACE_MS_MAX = 30_000
 

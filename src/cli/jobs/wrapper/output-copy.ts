@@ -10,7 +10,8 @@ const STDOUT = 1
 /** How long to wait for the output of processes that outlive the job. */
 const STRAY_OUTPUT_MS = 1_000
 /**
- * The allowance for output that is read after the job ends. It exceeds what a pipe and its stream can buffer.
+ * After the job ends, this much output is read without backpressure. It exceeds what a pipe and its stream
+ * can buffer.
  */
 const REST_BYTES_MAX = 2 * 1024 * 1024
 

@@ -100,7 +100,10 @@ export class SharedStream {
     this.#queuedBytes -= lines.length
   }
 
-  /** Counts before printing, because the message may be dropped too and re-enter this method. */
+  /**
+   * Counts dropped output, and reports the first drop. Counting comes first, because the report may be
+   * dropped too and re-enter this method.
+   */
   #drop(bytes: number, cause: string): void {
     const isFirst = this.#droppedBytes === 0
     this.#droppedBytes += bytes

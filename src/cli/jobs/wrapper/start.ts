@@ -40,8 +40,8 @@ export function startJob(launch: JobLaunch): Promise<StartedJob> {
 let lastStart: Promise<unknown> = Promise.resolve()
 
 /**
- * Starts jobs one at a time, because `spawn` blocks and the session must be renewed even when many jobs are
- * due.
+ * Starts jobs one at a time, handling input in between. `spawn` blocks, so a burst of starts would delay the
+ * session's renewal.
  */
 function inTurn(start: () => Promise<StartedJob>): Promise<StartedJob> {
   const started = lastStart.then(start)

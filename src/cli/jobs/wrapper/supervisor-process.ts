@@ -55,8 +55,8 @@ export class SupervisorProcess {
   }
 
   /**
-   * Kills and reaps the process, unless `--on-lost` is still due. An orphan would stay a zombie where PID 1
-   * reaps nothing.
+   * Kills and reaps the process, unless `--on-lost` still has to run. If we just exited, it would stay a
+   * zombie wherever PID 1 reaps nothing.
    */
   async dismiss(): Promise<void> {
     if ([...this.listeners].some(({ isOwed }) => isOwed)) return

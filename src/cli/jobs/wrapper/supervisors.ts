@@ -20,8 +20,8 @@ export class NoSupervisorError extends CliError {
 let startedEarly: SupervisorProcess | undefined
 
 /**
- * Offers an already started supervisor to the first job in `run` that has no hooks, and ends it if it stays
- * unused.
+ * Calls `run`, whose first job without hooks may use the already started supervisor `process`. An unused
+ * supervisor is ended afterwards.
  */
 export async function withEarlySupervisor(
   process: SupervisorProcess | undefined,
@@ -36,8 +36,8 @@ export async function withEarlySupervisor(
 }
 
 /**
- * Keeps one supervisor for all jobs and hooks of a wrapper. The supervisor starts before the wait for the
- * lock, because an upgrade may remove its files meanwhile.
+ * Keeps one supervisor for all jobs and hooks of a wrapper. It is started before waiting for the lock,
+ * because an upgrade during that wait may remove its program files.
  */
 export class Supervisors implements AsyncDisposable {
   readonly #runsHooks: boolean

@@ -54,12 +54,12 @@ function blocksBackgroundOutput(): boolean {
 }
 
 /**
- * Returns a script that runs the job in the foreground, and resumes it after Ctrl-Z because it holds the lock
- * and the terminal.
+ * Returns a script that runs the job in the foreground, and resumes it after Ctrl-Z because the job holds the
+ * lock.
  *
- * `$?` is the same after SIGTERM and `exit 143`, but only a signal makes the shell print a message, so its
- * stderr goes to `reportFd`. Bash prints no message, so we assume a signal there, or workers could run on
- * without the lock.
+ * `$?` is the same after SIGTERM and `exit 143`. Only a signal makes the shell print a message, so we read
+ * its stderr through `reportFd`. Bash prints none, so there we assume a signal, which stops the job's workers
+ * too.
  */
 function lendingScript(reportFd: number, stderrFd: number): string {
   return `
@@ -80,12 +80,12 @@ exit $code`
 }
 
 /**
- * Returns a script that starts a listener and then becomes the job. The terminal signals only the job's
- * group, so the listener stays in that group and reports the signals until we send it a line.
+ * Returns a script that starts a listener process and then execs the job. The terminal signals only the job's
+ * group, so the listener stays in that group and reports the signals, until we send it a line.
  *
  * The listener must not be the job's child, and with `&` it could not trap SIGINT. So it starts in the
- * foreground, and kills the subshell that waits for it. If we die, it kills the lending shell, which would
- * otherwise take the terminal from the user's shell.
+ * foreground, and kills the subshell that waits for it. If we die, it kills the shell of `lendingScript`,
+ * which would otherwise take the terminal from the user's shell.
  */
 function leaderScript(reportFd: number, stderrFd: number): string {
   const listener = `
@@ -100,8 +100,8 @@ exec "$@" 2>&${stderrFd} ${stderrFd}>&- ${reportFd}>&-`
 }
 
 /**
- * Passes the environment through the shells under other names, which `env -S` restores. Shells change some
- * variables, dash drops names such as `a.b`, and arguments would be visible to all users.
+ * Renames the environment variables while they pass through the shells, which would change some and drop
+ * names such as `a.b`. `env -S` restores them, without exposing the values as arguments.
  */
 function hideEnvironment(command: readonly string[], env: NodeJS.ProcessEnv): CommandWithEnvironment {
   if (spawnSync(ENV, ['-S', '-i --'], { stdio: 'ignore' }).status !== 0) return { command, env }

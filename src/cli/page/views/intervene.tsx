@@ -12,7 +12,7 @@ import { Callout, Problem } from './problem.js'
 
 interface ChosenIntervention {
   readonly intervention: InterventionChoice
-  /** The name's state when the dialog opened. Only its holders can be forced, never later ones. */
+  /** The name's state when the dialog opened. A forced release applies only to a holder listed here. */
   readonly state: NameInfo
 }
 
@@ -60,7 +60,7 @@ export function Intervene({
   const possible = allowed.filter(({ call }) => call !== (state.suspension ? 'suspend' : 'resume'))
   const onClose = (hasTried: boolean): void => {
     choose(undefined)
-    // Move the focus off the dialog's button, which the intervention may disable or remove.
+    // Move the focus off the button that opened the dialog, which the intervention may disable or remove.
     if (hasTried || document.activeElement === document.body) actions.current?.focus()
   }
   return (

@@ -34,7 +34,7 @@ export const NAME_COLUMNS: readonly PageColumn<NameRow>[] = [
   {
     title: 'HELD BY',
     cell: (state) => remarkOf(state)?.title ?? TOP.holder.cell(state),
-    // Without claims, cover the next three columns, which would show only dashes.
+    // For a name without claims, this cell also covers the next three columns, which would show only dashes.
     span: ({ holderCount, waiterCount }) => (holderCount + waiterCount === 0 ? 4 : 1),
     view: (state) => <HolderCell state={state} />,
   },
@@ -57,8 +57,8 @@ export function kindText(state: NameInfo): string {
 }
 
 /**
- * An idle or troubled schedule shows its own condition, because the cooldown of its lock merely spaces the
- * runs.
+ * Returns the row's badge. A schedule that is idle or in trouble shows its own condition instead of its
+ * lock's, because the lock's "cooldown" between runs would hide a failed run.
  */
 function conditionOfRow(row: NameRow): Condition {
   const { schedule, holderCount, waiterCount } = row

@@ -29,7 +29,7 @@ interface NameProps {
 export function Name({ nodes, name }: NameProps) {
   const live = useLive(async () => {
     const names = await namesIn(nodes, '')
-    // Read this name last, so that the claim history has nothing newer than `state`.
+    // Read this name after the listing, so that the timeline shows nothing newer than `state`.
     const { name: own, schedule } = await nodes.call(CALLS.getName, { name })
     const state = toNameInfo(own!)
     const nowMs = Date.now()

@@ -42,8 +42,8 @@ export function Schedule({ nodes, name }: { readonly nodes: Nodes; readonly name
     )
   const state = toNameInfo(live.value!.name!)
   const mayRun = interventions.allowed.some(({ call }) => call === 'runSchedule')
-  // If the last run failed, "Run now" names that run's time. Otherwise a click just after a colleague's retry
-  // would start an extra run.
+  // If the last run failed, "Run now" sends that run's due time, to repeat it. Without a time, the cluster
+  // would start a run for the present if someone else had just repeated the failed one.
   const last = lastRunOf(schedule)
   const allowed = interventions.allowed.map((choice) =>
     choice.call === 'runSchedule' && last && mayRunAgain(last, schedule)

@@ -119,7 +119,8 @@ function holderStep({ holder, waits, repeated }: WaitingHolder): ChainStep {
     const step = nameStep(state, holders, waiter)
     if (omission !== undefined) return { ...step, cause: step.cause ?? { text: omission, tone: 'busy' } }
     const circle = holders.length === 1 && holders[0]!.repeated?.isCircle ? holders[0]!.repeated : undefined
-    // End a cycle at the name, because its holder is already drawn.
+    // If the name's only holder closes a cycle, end the chain at the name, because that holder is already
+    // drawn.
     return circle ? { ...step, next: [], cause: { text: circle.text, tone: 'bad' } } : step
   })
   const { text, isCircle } = repeated ?? { text: 'The chain ends here.', isCircle: false }
