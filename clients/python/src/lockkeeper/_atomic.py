@@ -25,7 +25,7 @@ from ._reports import quoted
 from ._snapshots import has_snapshot
 from ._writes import Writes, has_locked_rows, has_written
 
-# The limit in seconds for a wait that may be an undetectable deadlock with a row or a `once` key.
+# The limit in seconds for a wait that may be a deadlock the cluster can't see, as with a locked database row.
 _WAIT_MAX = 20
 _WHY_LIMITED = "inside a transaction, that limit ends a deadlock with a row or with a key of `once`"
 _REMEDY_FOR_LOCK = "give a timeout, or lock around `atomic`"
@@ -88,7 +88,7 @@ class Transaction:
         return claims
 
     def keep(self, core: Core, claim: Claim) -> None:
-        """Keeps the claim until the transaction ends. Outside `atomic`, only a transaction that has written counts."""
+        """Keeps the claim until the transaction ends. Outside `atomic`, does so only if the transaction has written."""
         new = (each for each in self.writers if each not in self._open)
         self._watch([each for each in new if each.in_atomic_block or is_in_signal_handler() or has_written(each)])
         if self._open:
@@ -102,7 +102,7 @@ class Transaction:
         return bool(connections)
 
     def wait[T](self, request: wire.AcquireRequest, block: Callable[[], T]) -> T:
-        """Calls `block`, and limits its wait if others may be waiting for this transaction."""
+        """Calls `block` to wait for the request, with a time limit if others may be waiting for this transaction."""
         if _is_limited(request) or not self._may_block_others(request):
             return block()
         request.wait_ms = _WAIT_MAX * 1000
@@ -140,7 +140,7 @@ class Transaction:
         return claims
 
     def _upgrade(self, core: Core, shared: Claim, request: wire.AcquireRequest) -> None:
-        """Upgrades a shared claim. If another holder is upgrading too, releases the claim so that the caller queues."""
+        """Upgrades a shared claim. If another holder is upgrading too, releases the claim, and the caller queues."""
         request.upgrade_token, request.reentrant, was_closed = shared.token, False, core.is_closed
         try:
             exclusive = self.wait(request, core.hold(request).block)
@@ -227,7 +227,7 @@ def _end_handle(claim: Claim) -> None:
 
 
 def current() -> Transaction | None:
-    """Returns None unless the calling thread is inside a transaction that may write."""
+    """Returns the calling thread's transaction if it may write, or else None."""
     writers = [each for each in _django.open_connections() if each in _by_connection or _may_write(each)]
     if not writers:
         return None
@@ -237,9 +237,7 @@ def current() -> Transaction | None:
 
 
 def _may_write(connection: Any) -> bool:
-    """True unless the transaction is read-only. Sends no query in a signal handler, which may have interrupted the
-    driver.
-    """
+    """False if the transaction is known to be read-only. A signal handler never asks, as the driver may be in use."""
     if _django.state(connection) != _django.IN_TRANSACTION or is_in_signal_handler():
         return True
     try:
@@ -249,5 +247,5 @@ def _may_write(connection: Any) -> bool:
 
 
 def limited[T](request: wire.AcquireRequest, block: Callable[[], T]) -> T:
-    """Calls `block` for a claim that no transaction keeps, and limits a wait that could deadlock."""
+    """Calls `block` to wait for permits, with a time limit if the thread's transaction could deadlock."""
     return transaction.wait(request, block) if _by_connection and (transaction := current()) else block()

@@ -47,8 +47,8 @@ async def stay_attached(session: Attachable) -> None:
 class _Search:
     """Runs the attempts to resume a session. The first welcome cancels the other attempts.
 
-    While the session has no link, one timed-out hello stays open for half the TTL, because on slow disks its welcome
-    arrives before that of any retry. Its failure is ignored.
+    While the session has no link, one timed-out hello stays open for half the TTL, because a cluster with slow disks
+    answers it before any retry.
     """
 
     def __init__(self, session: Attachable) -> None:
@@ -89,7 +89,7 @@ class _Search:
 
 
 async def _open(session: Attachable) -> None:
-    """Opens the session. A timed-out attempt keeps running, because on slow disks its welcome arrives first."""
+    """Opens the session. A timed-out attempt keeps running, because a slow cluster answers it before any retry."""
     running: set[asyncio.Task[LockkeeperError | None]] = set()
     attempts, was_token_refused = 0, False
     try:
@@ -120,7 +120,7 @@ def _timeout(session: Attachable, attempts: int) -> float:
 
 
 async def _noted(session: Attachable, address: str, attempt: Callable[[], Awaitable[None]]) -> LockkeeperError | None:
-    """Runs an attempt and records its failure. Returns the error, unless the error has ended the session."""
+    """Runs an attempt at a node, and records its error. Returns that error, or None if it ends the session."""
     try:
         await attempt()
     except LockkeeperError as error:

@@ -1,7 +1,7 @@
 """One thread runs all sessions of a process, so that a blocked event loop or a busy thread can't stop renewals.
 
-Finalizers and signal handlers may call the client at any point in any thread, including this one. So the thread shares
-no mutex with its callers, and a caller waits only while the thread makes progress.
+Finalizers and signal handlers may call the client at any point in any thread, including this one. To avoid deadlocks,
+the thread shares no mutex with its callers, and a caller waits only while the thread makes progress.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, note_main_hub, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
 
-# A stall is detected by counting probes, not time, so that a freeze of the whole process is not mistaken for one.
+# The thread has stalled after this many unanswered probes. A time limit would also expire if the process froze.
 _PROBES_MAX = 8
 _PROBE_INTERVAL = 0.5
 _PROBE_INTERVAL_MAX = 4
@@ -76,7 +76,7 @@ class Worker:
                     self._failure = error
 
     def _handle_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        if self._pid != os.getpid():  # Ignore a forked child's finalization of its parent's tasks.
+        if self._pid != os.getpid():  # A forked child reports errors when it discards its parent's tasks.
             return
         error = context.get("exception")
         if isinstance(error, MemoryError) or (error and ("handle" in context or "task" in context)):
@@ -101,7 +101,7 @@ class Worker:
         self.failures += 1
 
 
-# Workers by process id, because not every fork runs hooks, and a child must not finalize its parent's worker.
+# Workers by process id, so that a forked child starts its own, and never garbage collects its parent's.
 _workers: dict[int, Worker] = {}
 
 
@@ -120,7 +120,7 @@ def worker() -> Worker:
 
 
 def call_soon(callback: Callable[[], object]) -> None:
-    """Runs callbacks in the background thread, in order. Does nothing if that thread will never run."""
+    """Queues a callback for the background thread, in order. Does nothing if that thread can't start."""
     with suppress(UnavailableError):
         worker().inbox.add(callback)
 
@@ -130,15 +130,15 @@ def _fail(error: UnavailableError) -> NoReturn:
 
 
 def ignore(_: UnavailableError) -> None:
-    """The `fallback` for a job that continues without its caller."""
+    """A `fallback` for a `Job` whose caller needs no result."""
 
 
 class Job[T]:
     """Work for the background thread, whose result either reaches the caller or is undone.
 
-    `start` runs in that thread, even if the caller leaves at once. When the caller leaves, the coroutine or future from
-    `start` is cancelled, or, if it has already finished, `undo` gets its result. If the thread is unavailable, the
-    caller leaves with what `fallback` returns or raises.
+    `start` runs in that thread, even if the caller stops waiting at once. When the caller stops waiting, the coroutine
+    or future from `start` is cancelled, or, if it has finished, `undo` gets its result. If the thread is unavailable,
+    `fallback` provides the result or raises.
     """
 
     def __init__(
@@ -187,7 +187,7 @@ class Job[T]:
         call_soon(lambda: self._begin(lambda: None))
 
     def _waits(self, notify: Callable[[], None]) -> Iterator[float]:
-        """Starts the job, and yields timeouts to wait for `notify`, until the job finishes or the thread stalls."""
+        """Starts the job, and yields the duration of each wait for `notify`, until the job ends or stalls."""
         try:
             self._worker = thread = worker()
             note_main_hub()

@@ -21,7 +21,7 @@ class AsyncBlock:
             self._before_ours = before
 
     def end(self, error: BaseException | None) -> bool:
-        """Returns True if `error` is our cancellation, and nobody else wants the task to end."""
+        """Returns True if `error` comes from `cancel`, and nobody else has cancelled the task."""
         task, self._task = self._task, None
         if task is None or self._before_ours is None:
             return False
@@ -29,7 +29,7 @@ class AsyncBlock:
         others = _cancellations(task)
         if not isinstance(error, asyncio.CancelledError) or others > self._before_ours:
             return False
-        # The count stays raised if an earlier cancellation was swallowed, so also check the message.
+        # A swallowed earlier cancellation still counts in `others`, so also recognize ours by its message.
         is_first = error.args == (self._message,) and not isinstance(error.__context__, asyncio.CancelledError)
         return others <= self._at_entry or is_first
 

@@ -69,7 +69,7 @@ def connect(
 
 
 def _is_uwsgi_master() -> bool:
-    """The uWSGI master forks without taking the GIL, so it must not start our thread, or a worker could hang."""
+    """True in the uWSGI master. It forks without taking the GIL, so a thread started there could hang its workers."""
     worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
     return worker_id is not None and worker_id() == 0
 

@@ -57,20 +57,18 @@ class Claim:
         self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
         self.min_hold = wanted.min_hold_ms / 1000
         self.free_at = 0.0
-        """The end of a minimum hold requested after the grant. The release sends the remainder as a cooldown."""
+        """When a minimum hold ends that the cluster does not know of. The release sends the rest as a cooldown."""
         self.hold: Hold | None = None
         self.max_hold = max_hold
         self.granted_at = self._progress_at = now()
         self.lock: weakref.ref[object] | None = None
-        """The application's handle. The session polls this reference, because a finalizer would swallow
-        KeyboardInterrupt.
-        """
+        """The application's handle, polled to detect a leak. A finalizer would swallow KeyboardInterrupt."""
         self.is_working = False
         """True from the start of the work of `once` or `schedule` until its outcome is sent."""
         self.is_released = False
         """True once the program has released the handle, or its work has ended. The name may still be kept."""
         self.kept_for: set[object] = set()
-        """What keeps the name held: transactions, and handles that outlived them and rely on this claim."""
+        """What delays the release: transactions, and open handles that reused this claim's names in one."""
         self.relies_on: list[Claim] = []
         self.release: Request | None = None
         self.release_note: str | None = None
@@ -79,7 +77,8 @@ class Claim:
         """The task or thread that last called `on_lost`."""
         self.wakeups: set[Callable[[], None]] = set()
         """Callbacks that run after each change, in any thread. They must not block."""
-        self._ends: list[_End] = []  # The first entry decides the state, so no mutex is needed.
+        # The reasons why the claim ended. The first decides its state, so no mutex is needed.
+        self._ends: list[_End] = []
         self._block_owner: object = None
         self._pid = os.getpid()
 
@@ -157,7 +156,7 @@ class Claim:
             raise self.loss()
 
     def assert_name_kept(self, outcome: Outcome) -> None:
-        """Raises if the name was lost after its handle ended, which the application can't otherwise notice."""
+        """Raises if the name was lost while it was kept after its handle ended."""
         if any(end.keeps_name for end in self._ends) and not self.is_inherited:
             self.end("released", "it was released", keeps_name=True)
             if self.state == "lost":
@@ -241,7 +240,7 @@ class Claim:
             report_leak(f"{dropped}; the lock stays held until the session ends")
 
     def warn_of_release_by_other_task(self) -> None:
-        """Only warns, because asyncio does not show whether the block is awaiting the releasing task."""
+        """Warns if a subtask of the block releases its lock. It can't raise, as the block may be awaiting that task."""
         task = caller()
         if isinstance(task, asyncio.Task) and task is not self._block_owner and not is_task_of_release():
             message = "the block of %r goes on without its lock, which a task of that block has released"
@@ -318,7 +317,7 @@ class Claim:
 
 
 class Hold:
-    """The state shared by all claims with one token. A plain claim, with no owner, maximum hold or reuse, has none."""
+    """The state shared by all claims with one token. It exists only with an owner, a maximum hold or a reuse."""
 
     def __init__(self, first: Claim, on_overdue: Callable[[Hold], None]) -> None:
         self._on_overdue = on_overdue
@@ -332,7 +331,7 @@ class Hold:
         sent.
         """
         self.overdue = ""
-        """The reason for the loss, once a limit has passed."""
+        """The reason for the loss once a maximum hold has passed, or ""."""
         self.was_idle = False
 
     def add(self, claim: Claim) -> None:

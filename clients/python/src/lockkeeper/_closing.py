@@ -17,9 +17,9 @@ from ._waiting import within
 _WAIT_TIMEOUT = 2
 _REPLY_TIMEOUT = 2
 _REPORT_TIMEOUT = 1
-# How many seconds after the close an unreleased handle with no running work is renewed.
+# How many seconds a closed keeper keeps renewing an unreleased handle that has no running work.
 _KEPT_MAX = 300
-# Limits the releases in flight, because a session may have more claims than slots.
+# Limits the releases in flight, because a session may have more claims than request slots.
 _RELEASES_MAX = 1024
 _NAMES_REPORTED = 5
 
@@ -51,7 +51,7 @@ class Closing:
             self._claims.remove(claim)
 
     def advance(self) -> bool:
-        """Releases the next memberships. Returns True if only the end of the session remains."""
+        """Releases another batch of memberships. Returns True if nothing is held or pending, so the session can end."""
         self._progress.set()
         while self._members and len(self._session.requests.pending) < _RELEASES_MAX:
             self._members.pop().release_soon()

@@ -20,7 +20,7 @@ OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
 _HEADER = struct.Struct(">IBI")
 _PAYLOAD_BYTES_MAX = 64 << 20
 _READ_BYTES = 64 << 10
-# No more requests are merged into a frame of this size.
+# Once a frame reaches this size, no more requests are merged into it.
 _MERGED_BYTES = 64 << 10
 _PREFACE = b"LOCKKEEPER/1\r\n\r\n"
 _TLS_ALERT = b"\x15\x03"
@@ -73,7 +73,7 @@ class Connection(asyncio.BufferedProtocol):
         self._end: LockkeeperError | None = None
         self.calls: dict[int, Call] = {}
         self.history = 0
-        """Identifies the cluster's history. Revisions are comparable only between connections with the same value."""
+        """Changes when the cluster may have been replaced. Revisions are comparable only within one value."""
 
     async def handshake(self, expiry_problem: str | None = None) -> None:
         try:
@@ -186,9 +186,9 @@ class Connection(asyncio.BufferedProtocol):
                 self.close(end)
 
     def _write(self, data: bytes) -> None:
-        """Buffers the data for the running loop, so that finalizers in a forked child can't write to the socket."""
+        """Buffers the data for the loop to send, so that a forked child's finalizers can't write to the socket."""
         if not self._output and not self._end:
-            # Flush after two loop turns, so that acquires, which start one turn later than releases, share their frame.
+            # Flush after two loop iterations, so that an acquire, which takes one more than a release, joins its frame.
             loop = self._preface.get_loop()
             loop.call_soon(loop.call_soon, self._flush)
         self._output += data

@@ -70,7 +70,7 @@ class Core:
         return any(claim.owner == owner and set(names) <= set(claim.names) for claim in self._claims())
 
     def close(self, *, is_exiting: bool = False, frees_all: bool = False) -> Job[object]:
-        """Ends the handles in the calling thread, so that holders learn of the close before the cluster does."""
+        """Returns the job that closes the session. The handles end at once, before the cluster is asked."""
         own, closer = {each for each in scopes() if isinstance(each, Claim)}, caller()
         claims = [] if self.is_closed else self._claims()
         is_interrupting = bool(claims) and not is_exiting and is_in_signal_handler()

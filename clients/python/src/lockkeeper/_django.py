@@ -61,7 +61,7 @@ class Observer(Protocol):
     def after_rollback_to(self, connection: Any, savepoint: str) -> None: ...
 
     def after_end(self, connection: Any, is_committed: bool) -> None:
-        """Runs before the `on_commit` hooks. A failed commit may still have taken effect."""
+        """Runs before the `on_commit` hooks. A commit that raised gives False, but may have taken effect."""
 
 
 class Watch:

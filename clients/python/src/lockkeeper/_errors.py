@@ -32,7 +32,8 @@ class LockkeeperError(Exception):
         self.code = code
         self.result = result
         self._step_outcome = outcome
-        # True once the error has left its `once` or a task queue. A NotDoneError then no longer applies to outer work.
+        # True once the error has left its `once` or a task queue, so that an outer `once` does not treat it as "not
+        # done".
         self._has_left_once = bool(rebuilt)
 
     def __setattr__(self, name: str, value: object) -> None:

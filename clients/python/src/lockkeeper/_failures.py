@@ -17,8 +17,8 @@ def declares_not_done(error: BaseException) -> bool:
 
 
 class Failures:
-    """Inspects the work's exceptions. Create it before the work, so that it ignores one that was already being
-    handled.
+    """Inspects the work's exceptions. Create it before the work, so that it ignores any exception that the caller is
+    handling.
     """
 
     def __init__(self) -> None:

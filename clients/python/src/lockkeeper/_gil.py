@@ -1,7 +1,8 @@
 """Keeps renewals going while the application makes one long C call after another, each holding the GIL.
 
 The background thread gives up the GIL at every system call, and gets it back only after the application's next C call.
-A renewal takes several system calls. So once the thread is late, the application is paused until the renewal is done.
+A renewal takes several system calls, and could miss the TTL. So once the thread is late, the application is paused for
+the renewal.
 """
 
 import os
@@ -22,7 +23,7 @@ with suppress(ImportError, AttributeError):  # Only CPython has this API.
 
 
 class RenewalPriority:
-    """Pauses the application for renewals. It must never be freed, because a pending call holds no reference to it."""
+    """Pauses the application for renewals. Never free an instance: Py_AddPendingCall keeps no reference to it."""
 
     def __init__(self) -> None:
         self.leases: set[Lease] = set()
@@ -36,8 +37,7 @@ class RenewalPriority:
             return
         self._late_thread, self._pause = thread_id(), min(lateness, _PAUSE_MAX)
         if _python and not self._is_pending:
-            # Make the main thread call __bool__ between two bytecodes. A ctypes callback would swallow
-            # KeyboardInterrupt.
+            # Make the main thread call __bool__, which pauses it. A ctypes callback would swallow KeyboardInterrupt.
             self._is_pending = True
             if _python.Py_AddPendingCall(_python.PyObject_IsTrue, ctypes.py_object(self)) != 0:
                 self._is_pending = False

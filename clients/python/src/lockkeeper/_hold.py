@@ -78,21 +78,21 @@ class Claims:
             self._session.requests.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)), token)
 
     def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
-        """Returns the releases of the owner's overdue holds, which must finish first to avoid a reentry or a
+        """Returns the releases of the owner's overdue holds. An acquire that overtook one could reenter it or
         deadlock.
         """
         owner = self.freeing and message.acquire.owner
         return [self.freeing[hold] for hold in self._freeing_by_owner.get(owner, ())] if owner else []
 
     def check_limits(self) -> float:
-        """Ends the overdue holds, and returns the time of the next limit."""
+        """Ends the overdue holds, and returns when the next maximum hold expires."""
         holds = list(self._holds.values())
         for hold in holds:
             self.enforce(hold)
         return min((hold.limit_at() for hold in holds), default=math.inf)
 
     def forget_idle(self) -> None:
-        """Drops holds that have been idle for a full tick. Until then, a reentrant grant may still join them."""
+        """Drops holds that have been idle since the last call. Until then, a reentrant grant may join them."""
         for token, hold in list(self._holds.items()):
             is_idle = not hold.claims and not self._session.requests.about(token) and hold not in self.freeing
             if is_idle and hold.was_idle:
@@ -113,7 +113,7 @@ class Claims:
         self._freeing_by_owner.setdefault(hold.owner, set()).add(hold)
 
     async def _free(self, hold: Hold) -> None:
-        """Releases an overdue hold, after all other requests on it, because only the last release starts a cooldown."""
+        """Releases an overdue hold once its other requests end, as only the last release starts a cooldown."""
         session, rounds = self._session, itertools.count()
         while hold.owner and (others := hold.changes()):
             for request in others:

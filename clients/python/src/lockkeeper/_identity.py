@@ -32,7 +32,7 @@ class Identity:
             )
 
     async def verify_refusal(self, connection: Connection, refusal: RefusedError, timeout: float) -> None:
-        """Raises a transient error if a final refusal may come from another cluster. Otherwise the refusal stands."""
+        """Raises a transient error if the refusal may come from another cluster. Otherwise the caller raises it."""
         if not self.id or refusal.code in TRANSIENT | DENIED:
             return
         if refusal.code == "WRONG_CLUSTER":
@@ -40,7 +40,8 @@ class Identity:
         try:
             status = await within(timeout, connection.status())
         except LockkeeperError as error:
-            # A cluster that denies this client access cannot have its session, so the refusal stands.
+            # A denied status request does not identify the cluster, so trust the refusal only if the session survives
+            # it.
             if error.code in DENIED and refusal.code not in SESSION_OVER:
                 return
             problem = f"a node of an unknown cluster refuses at this learned address ({refusal})"

@@ -13,7 +13,7 @@ from ._lease import now
 
 
 class Use(NamedTuple):
-    """What the program asked for with one handle, which may be less than what is kept."""
+    """What the program asked for with one handle, which may be shared although the kept claim is exclusive."""
 
     owner: str
     is_shared: bool = False
@@ -34,7 +34,6 @@ class KeptName:
         return self.claim.kind[0] == wire.CLAIM_MODE_SHARED
 
     def users(self) -> dict[Claim, Use]:
-        """Returns the handles that have not ended."""
         self.handles = {claim: use for claim, use in self.handles.items() if not claim.has_ended}
         return self.handles
 
@@ -48,7 +47,7 @@ class KeptLocks:
         return bool(self._claims)
 
     def get(self, core: Core, name: str) -> KeptName | None:
-        """Returns the name if it is kept. Raises if it was lost after the program released it."""
+        """Returns the name's entry if it is kept, or None. Raises if it was lost after the program released it."""
         if kept := self._names.get((core, name)):
             kept.claim.assert_name_kept("not done")
         return kept if kept and kept.claim.has_name else None

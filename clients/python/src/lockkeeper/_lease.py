@@ -20,8 +20,8 @@ def now() -> float:
 class Lease:
     """The client's view of its session's TTL. Any thread may read it.
 
-    The cluster restarts the TTL when it commits a renewal, which is after the renewal was sent. So a deadline counted
-    from the sending is never later than the cluster's.
+    The deadline counts from when a renewal was sent. The cluster counts from its commit, which is later, so the client
+    always gives up first.
     """
 
     def __init__(self, ttl: float, sent_at: float) -> None:
@@ -39,7 +39,7 @@ class Lease:
 
     @property
     def renew_at(self) -> float:
-        """When the next renewal is due: within 5 s, because renewals also check that the node is alive."""
+        """When the next renewal is due. The interval is at most 5 s, because renewals also detect a dead node."""
         return self._sent_at + min(self._ttl / 3, 5)
 
     @property

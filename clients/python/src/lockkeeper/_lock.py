@@ -28,7 +28,7 @@ class BaseLock(ABC):
 
     @property
     def token(self) -> int:
-        """The fencing token, which is greater than every token granted before it. Send it with every write."""
+        """The fencing token, which is greater than that of any earlier holder. Send it with every write."""
         return self._claim.fencing_token
 
     @property
@@ -53,7 +53,8 @@ class BaseLock(ABC):
         """Calls `callback` when the lock is lost or ended by another part of the program, even if that already
         happened.
 
-        All callbacks may be async. With `lockkeeper.aio` they run in the current loop, and otherwise in a new thread.
+        The callbacks of all `on_` methods may be async. With `lockkeeper.aio` they run in the current loop, and
+        otherwise in a new thread.
         """
         claim = self._claim
         claim.listening = caller()
@@ -81,7 +82,7 @@ class BaseLock(ABC):
         self._listen(Listener(self._claim, event, lambda: callback(argument())))
 
     def _waits(self, timeout: Duration | None, notify: Callable[[], None]) -> Iterator[float]:
-        """Yields timeouts to wait for `notify`, until the lock has ended or `timeout` has passed."""
+        """Yields how long to wait for `notify` each time, until the lock has ended or `timeout` has passed."""
         seconds = to_seconds(timeout)
         until = math.inf if seconds is None else now() + seconds
         self._claim.wakeups.add(notify)

@@ -14,7 +14,7 @@ from ._requests import Request
 from ._session_view import SessionView
 from ._waiting import spawn, within
 
-# Postponed requests are resent at each tick, so a refusal older than this many seconds no longer applies.
+# A refused request is resent at each tick, so a refusal that has not recurred for this many seconds is over.
 _REFUSAL_AGE_MAX = 0.5
 
 
@@ -23,12 +23,12 @@ def _is_refused(request: Request) -> bool:
 
 
 def _is_offer(request: Request) -> bool:
-    """True for a schedule's offer, which normally waits until its job is due."""
+    """True for a schedule's acquire, which normally waits until its job is due."""
     return request.wanted is not None and request.wanted.mode == wire.CLAIM_MODE_SCHEDULE
 
 
 class _Wait(Cadence):
-    """The report state of one name, kept while any acquire of it has been waiting long."""
+    """Tracks the reports about one name, while any acquire has waited for it longer than the TTL."""
 
     is_denied = False
 
@@ -69,7 +69,7 @@ class LongWaits:
         outage = ""
         for name, request in due.items():
             if not older[name] and not is_heard():
-                continue  # Without logging, only a wait for the program's own lock is reported.
+                continue  # If logging is not configured, only a wait for the program's own lock is reported.
             wait, state = self._waits[name], wire.NameState()
             try:
                 if not wait.is_denied and not outage:
@@ -103,7 +103,7 @@ class LongWaits:
         elif may_wait_for_own and reason.waits_for_own_hold:
             report_always(head + reason.text)
         elif request.is_candidate and state.holders and state.holders[0].session_id != session:
-            pass  # The candidate is a healthy standby.
+            pass  # It is normal for a candidate to wait while another session leads.
         elif request.is_candidate and not self._session.is_open:
             pass  # `lead` reports this outage on its own.
         elif _is_refused(request):
@@ -115,5 +115,5 @@ class LongWaits:
             report(f"{head}the cluster does not reply: {outage}")
         elif not has_reason:
             report(f"{head}the node gives no reason")
-        elif reason.name == name:  # If the claim waits for another of its names, that name gets the report.
+        elif reason.name == name:  # Report only the name that blocks the claim.
             report(head + reason.text)

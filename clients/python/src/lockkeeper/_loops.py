@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from contextvars import Context, copy_context
 
-# Keeps the loop's turns short under thousands of calls, because a renewal takes several turns.
+# Limits the callbacks per iteration of the event loop, because a renewal needs several iterations.
 _CALLS_PER_TURN = 32
 _ARMING_DELAY = 0.1
 
@@ -31,12 +31,12 @@ class Inbox:
             self._scheduled_turn = turn
 
     def resume(self) -> None:
-        """Schedules a turn, in case the loop has dropped one. Call it only from the loop."""
+        """Schedules the next batch of callbacks, in case the loop has dropped one. Call it only from the loop."""
         self._scheduled_turn = turn = self.turns
         self._loop.call_soon(self._run_turn, turn, context=Context())
 
     def _run_turn(self, turn: int) -> None:
-        if turn != self.turns:  # Several threads scheduled this turn, and it has already run.
+        if turn != self.turns:  # Several threads scheduled this batch, and it has already run.
             return
         self.turns += 1
         try:
@@ -85,7 +85,7 @@ class Shared:
         self.arms_at = -math.inf
         while self.unarmed:  # A finalizer may cancel a timer during this loop.
             self.unarmed.popitem()[0].arm()
-        self.inbox.resume()  # A KeyboardInterrupt may have dropped the inbox's turn.
+        self.inbox.resume()  # A KeyboardInterrupt may have dropped the inbox's scheduled batch.
 
 
 _thread = threading.local()

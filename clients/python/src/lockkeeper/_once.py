@@ -30,7 +30,7 @@ class Result(NamedTuple):
     value: object
     data: str
     problem: BaseException | None
-    """The encoding error that made `data` a marker, or None."""
+    """The error if the value could not be encoded, or None. `data` is then the marker DONE."""
     was_lost: bool
 
 
@@ -97,7 +97,7 @@ class Turn(BaseTurn):
         return self.decode(result.data)
 
     def settle(self, claim: Claim, data: str | None) -> asyncio.Future[Any]:
-        """Ends a turn after its transaction. `data` is the committed result, or None after a rollback."""
+        """Ends the key's claim after the work's transaction. `data` is the result, or None after a rollback."""
         if data is None and not self._strict:
             claim.is_working = False
             return claim.confirm(claim.release_soon())
@@ -129,7 +129,8 @@ class Turn(BaseTurn):
                 claim.is_working = False
                 return claim.confirm(claim.release_soon())
             timeout = self._core.settings.connect_timeout if self._strict else _STORE_TIMEOUT
-            if self._strict and is_unknown and claim.state == "lost":  # The cluster marks the key unknown by itself.
+            # Do not wait: the cluster marks a lost key as unknown.
+            if self._strict and is_unknown and claim.state == "lost":
                 timeout = 0
             return asyncio.wait([spawn(self._store(claim, UNKNOWN if is_unknown else None))], timeout=timeout)
 

@@ -43,7 +43,7 @@ class PendingResults:
         return pending.result.data
 
     def assert_kept(self) -> None:
-        """Raises if a repeatable key was lost, because another caller may be running its work."""
+        """Raises if a key with `strict=False` was lost, because another caller may be running its work."""
         for each in self._by_key.values():
             if each.turn.request.repeatable:
                 each.claim.assert_name_kept("unknown")

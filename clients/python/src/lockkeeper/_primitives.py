@@ -78,7 +78,7 @@ class Run(Lock):
 
 
 class Semaphore:
-    """Grants up to `capacity` permits at a time, in order of arrival."""
+    """Grants up to `capacity` permits at a time, by priority and then by arrival."""
 
     def __init__(self, core: Core, name: str, capacity: int) -> None:
         self._core, self.name, self.capacity = core, name, capacity
@@ -151,7 +151,7 @@ class Election:
 
 
 class Group:
-    """A named set of members. A member leaves when its session ends."""
+    """A named set of members. A member stays until it is released or lost."""
 
     def __init__(self, core: Core, name: str) -> None:
         self._core, self.name = core, name

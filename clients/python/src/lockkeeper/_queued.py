@@ -5,19 +5,19 @@ from . import _wire_pb2 as wire
 from ._background import call_soon
 from ._claim import Claim
 
-# Beyond this many, callers wait for their releases, so that a loop can't use up the session's slots.
+# With this many releases queued, callers wait for theirs, so that a loop can't use up the request slots.
 _QUEUED_MAX = 1024
 
 
 class QueuedReleases:
     """The unanswered releases whose callers did not wait.
 
-    If a release is retried, after BUSY or a failover, later requests overtake it. Most acquires then simply queue for
-    the name, so they are sent at once. Other requests are held back until the release is answered.
+    If a release is retried, after BUSY or a failover, later requests overtake it. That is harmless for an acquire that
+    just queues for the name. A request that could be refused instead is held back until the release is answered.
     """
 
     def __init__(self) -> None:
-        # Maps each claim to the names of the requests held back for it, so that later requests stay behind those.
+        # Maps each claim to the names of the requests held back for it. Later requests for those names wait too.
         self._claims: dict[Claim, set[str]] = {}
 
     def add(self, claim: Claim) -> bool:

@@ -207,7 +207,7 @@ class MemberWatch(_Watch[list[Holder]]):
     _members: list[Holder] | None = None
 
     async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[list[Holder]]:
-        # Lists the members again, because a watch response has only the first ones.
+        # Lists the members again, because a watch response may omit some.
         before, self._members = self._members, await _list(connection, self._request.name, wire.CLAIM_ROLE_MEMBER)
         return [] if self._members == before else [list(self._members)]
 

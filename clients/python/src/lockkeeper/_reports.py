@@ -76,7 +76,7 @@ def log_soon(level: int, message: str, *args: object) -> None:
         log.log(level, message, *args)
 
     def write_to_stderr() -> None:
-        """Falls back to stderr if a hanging C call blocks gevent's hub, where the handlers run."""
+        """Writes the line to stderr if gevent's hub, where the handlers run, has not logged it in time."""
         if not is_taken:
             unpatched("time", "sleep")(max(0, due_at - now()))
         if not is_taken:

@@ -8,14 +8,14 @@ from ._errors import TRANSIENT, LockkeeperError, RefusedError
 from ._lease import now
 from ._loops import Timer, shared
 
-# Leaves some of a session's 65,536 slots for releases.
+# Leaves some of a session's 65,536 request slots for releases.
 _ACQUIRES_MAX = 64_512
 # While every node is busy, only this many postponed requests are retried per tick.
 _PROBES_MAX = 32
 
 
 Subject = int | tuple[str, str]
-"""The token of a release, or the owner and the first name of a reentrant acquire."""
+"""The key by which `about` finds a request: a release's token, or a reentrant acquire's owner and first name."""
 
 
 class Request:
@@ -88,7 +88,7 @@ class Requests:
         self._need_room: OrderedDict[int, Request] = OrderedDict()
         self._by_subject: dict[Subject, set[Request]] = {}
         self.pending: dict[int, Request] = {}
-        """The unanswered requests by slot, in sending order, so that a resend keeps their order in the queues."""
+        """The unanswered requests by slot, oldest first, so that resent acquires queue in the same order."""
 
     def submit(self, message: wire.NumberedRequest, subject: Subject = 0) -> Request:
         """Sends a request. Give a `subject` if it releases or reenters a claim, so that `about` can find it."""
@@ -116,7 +116,7 @@ class Requests:
             request.message.cancel.SetInParent()
             self._send(request.message)
         elif (wanted := request.message.acquire).HasField("schedule") or (wanted.run and not wanted.repeatable):
-            return  # The caller withdraws the run itself, as a release would make its outcome unknown.
+            return  # The caller reports the work as not done, because a release would make its outcome unknown.
         elif isinstance(reply := request.outcome, wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
                 self._release(token)
@@ -138,7 +138,7 @@ class Requests:
                 if not self._by_subject[request.subject]:
                     del self._by_subject[request.subject]
             self._free.append((reply.slot, reply.seq + 1))
-            if request.refusal:  # A retry got through, so try two more.
+            if request.refusal:  # A refused request got through, so retry two more.
                 self._probe(2)
 
     def resend(self) -> None:

@@ -21,7 +21,7 @@ class Link:
     renewal_at: float | None = None
     """When the pending renewal was sent, or None."""
     silent_since: float | None = None
-    """When the first request after the node's last frame was sent."""
+    """When the oldest request since the node's last frame was sent, or None."""
     is_refusing: bool = False
 
 
@@ -31,7 +31,7 @@ class Route:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._is_proxied = False
-        # Each leader is preferred only once, because this client may be unable to reach it.
+        # The last leader tried. Each is preferred only once, because it may be unreachable from here.
         self._tried_leader = 0
         self._attempts = 0
         self._tried_at: dict[str, int] = {}
@@ -62,7 +62,8 @@ class Route:
         if leader := self.untried_leader(link):
             candidates, self._tried_leader = [leader], self.topology.leader_id
         elif self._is_proxied and self._attempts % 2 == 0:
-            candidates = self._settings.seeds  # Behind a load balancer or tunnel, only the seeds may work.
+            # Behind a load balancer or tunnel, perhaps only the given addresses work.
+            candidates = self._settings.seeds
         if link:
             self._tried_at[link.address] = self._attempts
         address = min(candidates, key=lambda each: self._tried_at.get(each, 0))

@@ -44,8 +44,6 @@ def due_of(due_ms: int) -> datetime | None:
 
 
 class Host:
-    """The state of one `schedule` call, which lasts from one offer to the next."""
-
     def __init__(self, core: Core, request: wire.AcquireRequest, at_most: Duration | None, stop: Event | None) -> None:
         if stop is not None and not callable(getattr(stop, "is_set", None)):
             raise InvalidError(f"stop is {stop!r}; give an event, such as threading.Event()")
@@ -150,7 +148,7 @@ class Offer(BaseTurn):
             if host.failures and not self._core.is_closed:
                 await asyncio.sleep(backoff(host.failures - 1))
         host.failures += 1
-        # Wait until the last run is recorded, or this offer could be granted a repeat of it.
+        # Wait until the last run is recorded, or the cluster could grant that run again.
         while host.recording and not host.recording.done() and not self._core.is_closed:
             if not (await asyncio.wait([host.recording], timeout=self._core.settings.connect_timeout))[0]:
                 raise UnavailableError(

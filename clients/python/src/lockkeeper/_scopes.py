@@ -14,7 +14,7 @@ class Scope(Protocol):
 
 
 class Chain(NamedTuple):
-    """A linked list of scopes, immutable because tasks inherit it. Ended scopes are pruned when `room` runs out."""
+    """An immutable list of scopes, which tasks inherit. After `room` more additions, ended scopes are pruned."""
 
     scope: Scope
     outer: Chain | None

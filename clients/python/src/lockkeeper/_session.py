@@ -58,7 +58,8 @@ class Session:
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
         self._own_seq = 0  # The seq of slot 0, which carries renewals and the close.
-        self._notices: dict[int, wire.ClaimNotice] = {}  # A notice may arrive before the reply that grants its claim.
+        # Recent notices, as one may arrive before the reply that grants its claim.
+        self._notices: dict[int, wire.ClaimNotice] = {}
         self._link_changed = asyncio.Event()
         self._closing: Closing | None = None
         self._end: asyncio.Future[LockkeeperError] = asyncio.get_running_loop().create_future()
@@ -68,8 +69,8 @@ class Session:
     async def acquire(
         self, wanted: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False
     ) -> Claim | wire.AcquireResponse:
-        """Returns the claim, or a response that has no token. After an error or a cancellation, nothing is held or
-        queued.
+        """Returns the claim, or the response if nothing was granted. After an error or a cancellation, nothing is held
+        or queued.
         """
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
         if wanted.if_available:
@@ -214,7 +215,7 @@ class Session:
             self.priority.leases.add(self.lease)
 
     def needs_node(self) -> bool:
-        """True if the session should move. A refusing node is kept for a while, so as not to burden a busy cluster."""
+        """True if the session should move to another node. A new link tolerates refusals, to spare a busy cluster."""
         link, timeout = self.link, min(max(self.settings.ttl / 10, 0.05), _SILENCE_MAX)
         if link is None or (link.is_refusing and now() - link.since > 4 * timeout):
             return True

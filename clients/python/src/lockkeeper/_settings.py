@@ -52,8 +52,8 @@ class Settings:
         return self._label or f"{program:.40}@{socket.gethostname():.64}:{os.getpid()}"
 
     def authorization(self) -> str:
-        """Returns the authorization header, and may block. Only the setting "" means no token; other blank tokens
-        raise.
+        """Returns the authorization header, or "" if the token setting is "". Raises for any other blank token. May
+        block.
         """
         if self._token == "":
             return ""

@@ -36,7 +36,7 @@ def _uses_snapshot(connection: Any) -> bool:
 
 
 def _meaning(connection: Any) -> bool | None:
-    """True if the probe fails because of a snapshot, False if because of its own savepoint, and None if unknown."""
+    """True if the probe's error shows a snapshot, False if it only objects to the savepoint, and None if unknown."""
     if (text := _probe(connection)) is None:
         return None
     if (connection.alias, text) not in _meanings:
@@ -55,7 +55,7 @@ def _probe(connection: Any) -> str | None:
 
 
 def _learn_meanings(connection: Any) -> None:
-    """Learns the probe's error text with and without a snapshot, on a separate connection in the same language."""
+    """Learns the probe's error texts with and without a snapshot, on a second connection with the same locale."""
     language = run(connection, "show lc_messages")
     control = connection.copy()
     control.settings_dict["OPTIONS"].pop("pool", None)  # Bypass the pool, which waiting transactions may have emptied.
@@ -75,7 +75,10 @@ def _learn_meanings(connection: Any) -> None:
 
 
 def has_begun_in_mysql(connection: Any, level: str = "") -> bool:
-    """Probes with SET TRANSACTION, which fails once begun. It is repeated prepared, because a proxy may accept it."""
+    """True if the transaction has begun, in which case MySQL refuses SET TRANSACTION.
+
+    A proxy may answer that statement itself, so it is also run as a prepared statement.
+    """
     probe = f"set transaction isolation level {level or _level_in_mysql(connection)}"
     if refusal(connection, probe) or refusal(connection, f"prepare lockkeeper from '{probe}'"):
         return True

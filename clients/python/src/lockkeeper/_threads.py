@@ -95,7 +95,7 @@ def has_main_hub() -> bool:
 
 
 def note_main_hub() -> None:
-    """Remembers gevent's main hub. Every application call does so, because a thread can get only its own hub."""
+    """Remembers gevent's main hub if called from the main thread. Other threads can't look it up."""
     global _main_hub
     if (gevent := _gevent()) and (hub := gevent.get_hub()).main_hub:
         _main_hub = hub
@@ -109,7 +109,7 @@ class Wakeup:
 
     def __init__(self) -> None:
         gevent = _gevent()
-        # Use a native lock inside the hub, where signal handlers may run, because the hub can't switch to itself.
+        # Code in gevent's hub, such as a signal handler, can't wait on a gevent Event, so it uses a native lock.
         self._hub = gevent.get_hub() if gevent and gevent.getcurrent() is not gevent.get_hub() else None
         if self._hub is None:
             self._lock = unpatched(_thread.__name__, "allocate_lock")()
@@ -133,8 +133,6 @@ class Wakeup:
 
 
 class AsyncWakeup:
-    """A `Wakeup` for an asyncio task."""
-
     def __init__(self) -> None:
         self._shared = shared()
         self._woken: asyncio.Future[None] = self._shared.loop.create_future()

@@ -42,7 +42,7 @@ class BaseTurn:
                 try:
                     got = await self._session.acquire(self.request, self._max_hold)
                 except RefusedError as error:
-                    # Ask again if the reply was a stored result that got lost and has since expired.
+                    # Ask again if the lost first reply was a stored result that has since expired.
                     if error.code != "STALE_REQUEST":
                         raise
                     await asyncio.sleep(backoff(next(failures)))
@@ -78,7 +78,7 @@ class BaseTurn:
         return is_recorded
 
     async def _record(self, finish: wire.FinishRequest, *, is_answered: bool = False) -> bool:
-        """Retries through outages, until the keeper is closed or the patience runs out."""
+        """Records the outcome, retrying until the keeper is closed or `patience` runs out."""
         until, failures = now() + self._patience, itertools.count()
         while now() < until:
             try:

@@ -6,7 +6,7 @@ from typing import Any
 from ._django import IDLE, IN_TRANSACTION, database_error, run, state
 from ._snapshots import has_begun_in_mysql, would_get_snapshot
 
-# Returns a number that grows with each write: the transaction's table locks for writes, plus the rows changed.
+# A query whose result grows with each write: the transaction's write locks on tables, plus the rows changed.
 _WRITES_IN_POSTGRES = """
     select count(*) + coalesce(sum(
         (select n_tup_ins + n_tup_upd + n_tup_del from pg_stat_xact_all_tables where relid = relation)), 0)
@@ -14,14 +14,14 @@ _WRITES_IN_POSTGRES = """
         and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')"""
 _FIRST_WORD = re.compile(r"(?:\s|\(|--.*|/\*(?s:.*?)\*/)*+(\w+)")
 _READS = frozenset({"select", "show", "values", "table", "set", "savepoint", "release", "rollback"})
-# `with`, `explain` and cursors may write, so they pass as reads only if a write counter would reveal that.
+# `with`, `explain` and cursors may write, so they are taken as reads only where `_count` would reveal a write.
 _READS_IF_COUNTED = _READS | {"with", "explain", "declare", "fetch", "close"}
 # Finds a write inside MySQL's `WITH` or `EXPLAIN`: a verb that follows neither a quote nor `FOR`.
 _VERB_OF_WRITE = re.compile(r"""(?<!['"`])(?<!for )\b(?:insert|update|delete|merge)\b""", re.IGNORECASE)
 
 
 def has_written(connection: Any) -> bool:
-    """Returns True when in doubt."""
+    """True if the open transaction has written, or if that is unknown."""
     with suppress(database_error()):
         if connection.vendor == "postgresql":
             return _count(connection) != 0
@@ -31,7 +31,7 @@ def has_written(connection: Any) -> bool:
 
 
 def has_locked_rows(connection: Any) -> bool:
-    """True if a PostgreSQL transaction has an id, which its first row lock assigns. Other databases limit row waits."""
+    """True if a PostgreSQL transaction has an id, as after a row lock. False elsewhere, where row waits time out."""
     query = "select count(txid_current_if_assigned())"
     return connection.vendor == "postgresql" and _ask_postgres(connection, query) != 0
 
@@ -68,7 +68,6 @@ class Writes:
             yield
 
     def are_pending_in(self, connection: Any) -> bool:
-        """True if the work has uncommitted writes on this connection."""
         if connection.in_atomic_block and len(connection.run_on_commit) > self._hooks.get(connection, 0):
             return True  # An `on_commit` hook counts as a write, because a rollback drops it too.
         if not connection.in_atomic_block and not has_written(connection):

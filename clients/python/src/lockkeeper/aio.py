@@ -56,7 +56,7 @@ def connect(
     pause_for_renewals: bool = True,
     lazy: bool = False,
 ) -> Entering[Keeper]:
-    """Opens a session, with `await` or `async with`. See `lockkeeper.connect`."""
+    """Connects to a cluster, with `await` or `async with`. See `lockkeeper.connect`."""
 
     async def connected() -> Keeper:
         core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
@@ -270,7 +270,8 @@ class Keeper:
         turn.begin(claim)
         try:
             started = work(Lock(claim))
-            # Accept a plain function: it has already run, and a TypeError would let the next caller repeat it.
+            # Accept a result that is not awaitable: the work has run, and a TypeError could let the next caller repeat
+            # it.
             result = eager(await started if inspect.isawaitable(started) else started)
             # With a codec, allow awaitable values other than coroutines, such as the models of some ORMs.
             if codec is None or inspect.iscoroutine(result):

@@ -27,7 +27,7 @@ class Node:
     _flags: tuple[str, ...] = ()
 
     def __init__(self, *, tokens_from_clock: bool = False) -> None:
-        """With `tokens_from_clock`, tokens exceed those of earlier tests, for a database that keeps its fences."""
+        """With `tokens_from_clock`, tokens exceed those that earlier tests have left in a database."""
         if tokens_from_clock:
             self._flags = ("--tokens-from-clock",)
 

@@ -1,8 +1,8 @@
 """Lets only the newest holder of a lock write to a PostgreSQL database.
 
-The table lockkeeper_fences, shared by the guards of all languages, stores the greatest token of each name. A holder
-commits its token before it reads anything. Each transaction checks the token last, and locks its row until the commit.
-So an earlier holder commits before the next holder's first read, or never.
+The table lockkeeper_fences stores the greatest token of each name. A holder commits its token before it reads anything.
+Each transaction ends by checking its token, and locks that row until the commit. So an earlier holder commits either
+before the next holder's first read, or not at all.
 
 `connection` is a psycopg 2, psycopg 3 or Django connection, or a SQLAlchemy Connection, Session or scoped session. It
 must not be in a transaction.

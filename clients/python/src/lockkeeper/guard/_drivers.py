@@ -1,4 +1,4 @@
-"""Guards the driver's own connection, which a block can reach even underneath an ORM."""
+"""Guards the driver's own connection, because the application can bypass its ORM to use it."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -98,7 +98,7 @@ class Psycopg3Driver(Driver):
 
     def __init__(self, connection: Any) -> None:
         super().__init__(connection)
-        # Read-only is restored first, because in autocommit mode psycopg2 would send that change to the server.
+        # Restore read-only before autocommit, in which psycopg2 would send that change to the server.
         self._settings = {name: getattr(connection, name) for name in (self._READ_ONLY, "autocommit")}
 
     def backend_pid(self) -> int:

@@ -1,4 +1,4 @@
-"""The guard's SQL. A `Script` yields each statement and is sent its rows, so it works with every library."""
+"""The guard's SQL. A `Script` yields statements and receives their rows, so it does not depend on a driver."""
 
 import re
 from collections.abc import Generator, Iterable, Sequence
@@ -34,9 +34,9 @@ class Fenced(Protocol):
 class Fence(NamedTuple):
     """The keys of one name or permit in lockkeeper_fences.
 
-    Permit 0 of "ticket" and the lock "ticket#0" share a name. So each kind also has its own key, and ignores a token
-    that the other kind stored under the name. A token that neither kind stored comes from the SQL procedure, and counts
-    for both. For all other names, the three keys are the same.
+    Permit 0 of "ticket" and the lock "ticket#0" share a name. So the permit and the lock each have their own key too,
+    and ignore a token that the other stored under the name. A token that neither stored comes from the procedure
+    lockkeeper_fence, and counts for both. For other names, the three keys are the same.
     """
 
     name: str
@@ -52,7 +52,7 @@ def create_table(table_per_schema: bool) -> Script:
 
 
 class Fences:
-    """The fence rows of one lock. The scripts leave them locked until the transaction ends."""
+    """Stores and checks the token of one lock in its fence rows."""
 
     def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
         token = getattr(lock, "token", None)
@@ -75,19 +75,18 @@ class Fences:
     def prepare(self, backend_pid: int) -> Script:
         """Stores the token. Runs in its own transaction, before the work's."""
         yield "set transaction isolation level read committed"
-        # A read-only server returns no rows here, so the guard tries to store the token and fails before the work
-        # begins.
+        # A read-only server returns no rows here, so the write below fails before the work begins.
         stored = yield from self._read(f"and ({_IS_WRITABLE})")
         if all(stored.get(own) == self._token and name in stored for name, own, _ in self._fences):
             self._compare(stored)
         else:
             yield from self._raise_token()
-        # Make the session read-only, so that a block that slips a commit past the gate can't write afterwards. Skip
-        # this behind a pooler (the process ids differ), which would pass the setting on to other clients.
+        # Make the session read-only, so that no write succeeds if the block ends the transaction unnoticed. Skip this
+        # behind a pooler (the process ids differ), which would pass the setting on to other clients.
         is_direct = f"pg_backend_pid() = {backend_pid} and current_setting('{_READ_ONLY}') = 'off'"
         reset, change = (f"set_config('{_READ_ONLY}', {value}, false)" for value in ("null", "'on'"))
         for default, _ in (yield f"select {reset}, {change} where {is_direct}"):
-            # Prefer `reset`: a session with its own value would not notice the server becoming read-only.
+            # Prefer `reset`, because an explicit "off" would override a server that is later made read-only.
             self.restoring = f"reset {_READ_ONLY}" if default == "off" else f"set {_READ_ONLY} = off"
 
     def _raise_token(self) -> Script:

@@ -45,9 +45,7 @@ class Psycopg2(_Psycopg):
 
     @contextmanager
     def begin(self) -> Iterator[None]:
-        """Avoids `with connection`, which the caller may already be in and which can't be nested. `clean_up` rolls
-        back.
-        """
+        """Avoids `with connection`, which can't be nested in the caller's. After an error, `clean_up` rolls back."""
         self._connection.autocommit = False
         yield
         self._connection.commit()

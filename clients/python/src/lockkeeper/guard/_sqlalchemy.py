@@ -72,7 +72,7 @@ class SqlAlchemySession(SqlAlchemyConnection):
     @contextmanager
     def connected(self) -> Iterator[None]:
         bind = self._session.get_bind()
-        if bind.dialect.is_async:  # With asyncio, expired attributes do not reload by themselves.
+        if bind.dialect.is_async:  # Note the loaded attributes: with asyncio, they do not reload by themselves.
             states = map(import_module("sqlalchemy").inspect, self._session)
             self._loaded = [(state.object, set(state.attrs.keys()) - state.unloaded) for state in states]
         self._is_from_pool = not is_a(bind, "sqlalchemy.engine.Connection")

@@ -55,7 +55,8 @@ class Attempt:
             raise error from report  # Keep a cancellation's exception type.
         is_foreign = isinstance(error, Exception) and not isinstance(error, LockkeeperError)
         if is_foreign and not self._failures.may_have_taken_effect(error):
-            self._lock.assert_held()  # A frozen holder only sees a closed connection, so report the lost lock.
+            # A frozen holder sees only a closed connection, so raise the loss instead, if there is one.
+            self._lock.assert_held()
 
     def _report(self, error: BaseException) -> LockkeeperError | None:
         if self.is_committed:
@@ -144,7 +145,7 @@ class Adapter(ABC):
 
     @abstractmethod
     def begin_work(self, attempt: Attempt) -> AbstractContextManager[object]:
-        """Runs a transaction that may write. If the block ends it, the driver's next transaction is read-only."""
+        """Runs a transaction that may write. If the application ends it early, the next one is read-only."""
 
     @abstractmethod
     def gated(self, gate: Gate) -> AbstractContextManager[object]:

@@ -17,7 +17,7 @@ final class Acquirer {
   private final Keeper keeper;
   final HoldObserver observer = HoldObserver.load();
 
-  @SuppressWarnings("ThreadLocalUsage") // A program has only a few keepers.
+  @SuppressWarnings("ThreadLocalUsage") // One per keeper is cheap, as keepers are few.
   private final ThreadLocal<KeptLocks> keptByThread = new ThreadLocal<>();
 
   Acquirer(Keeper keeper) {
@@ -46,7 +46,7 @@ final class Acquirer {
     if (!awaitOwnHandles(wanted, kept)) return null;
     for (var shared : kept.sharedBefore(wanted)) {
       var request = partOf(wanted, shared.request.getNamesList(), kept, beganMs);
-      // Check before the upgrade, because a later refusal would cost the shared claim.
+      // Check before the upgrade: a refusal after it would lose the shared claim too.
       if (!transactions.isEmpty()) observer.requireNoSnapshot(wanted.getNamesList());
       if (!upgrade(shared, request, options, kept, rows)) return null;
     }
@@ -102,7 +102,7 @@ final class Acquirer {
         kept.free(shared);
         return true;
       }
-      // The upgrade may have been granted, and cancelling it then released both claims.
+      // Cancelling an upgrade that was granted frees the shared claim too, so give that claim up.
       var _ = shared.release(0);
       throw error;
     }
@@ -142,7 +142,7 @@ final class Acquirer {
   }
 
   /**
-   * Lets the open transactions keep the lock, even if it was taken earlier or by another thread.
+   * Lets this thread's open transactions keep a lock that is being released, whoever acquired it.
    */
   void onReleasing(Held held, long cooldownMs) {
     if (!held.options.isObserved() || !isLock(held.request) || held.hasLeft()) return;
@@ -159,7 +159,10 @@ final class Acquirer {
     }
   }
 
-  /** Returns this thread's kept locks. If there are none, returns null unless {@code isNeeded}. */
+  /**
+   * Returns this thread's kept locks. If there are none, returns an empty set if {@code isNeeded},
+   * or else null.
+   */
   KeptLocks keptLocks(boolean isNeeded) {
     var kept = keptByThread.get();
     if (kept != null && !kept.isEmpty()) return kept;
@@ -205,7 +208,10 @@ final class Acquirer {
     return session.grants.acquire(wanted, options, SUSPECT_WAIT_MS / 2, atLimit);
   }
 
-  /** Skips a reentered claim, whose first grant was already checked or preceded the transaction. */
+  /**
+   * Releases the lock and throws if the transaction may have an older snapshot. A reentered claim
+   * is exempt.
+   */
   private void requireNoSnapshot(Held held) {
     if (!isExclusive(held.request)) return;
     synchronized (held.grant.session) {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 
-/** Validates arguments against the limits of the protocol. */
 final class Arguments {
   static final int NAME_BYTES_MAX = 512;
   static final int LABEL_BYTES_MAX = 256;
@@ -53,7 +52,7 @@ final class Arguments {
     return count;
   }
 
-  /** Rounds up, so that a short duration does not become 0, which has a special meaning. */
+  /** Rounds up, so that a short duration does not become 0, which often means "none". */
   static long millis(String what, Duration time, long minMs, long maxMs) {
     if (present(what, time).compareTo(Duration.ofMillis(minMs)) < 0
         || time.compareTo(Duration.ofMillis(maxMs)) > 0) {

@@ -48,7 +48,7 @@ final class AsyncAcquire<T> {
   }
 
   /**
-   * Runs the work under the lock. Cancelling the result does not release the lock of running work.
+   * Runs the work under the lock. Once the work has begun, cancelling the result releases nothing.
    */
   @SuppressWarnings("FutureReturnValueIgnored") // Each step passes its outcome to the result.
   static <T> CompletableFuture<T> runUnder(
@@ -149,7 +149,8 @@ final class AsyncAcquire<T> {
   }
 
   /**
-   * Runs on the reply, and again when the session ends, in case the first run ran out of memory.
+   * Completes the result. It also runs when the session ends, in case the call for the reply ran
+   * out of memory.
    */
   private void deliver() {
     try {

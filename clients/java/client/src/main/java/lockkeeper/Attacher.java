@@ -17,7 +17,7 @@ final class Attacher implements Runnable {
 
   /**
    * An attachment whose hello timed out while no node was attached, or null. It stays open, because
-   * on slow disks its welcome arrives before that of any retry. Its failure is ignored.
+   * a cluster with slow disks answers it before any retry.
    */
   private Attachment overdue;
 
@@ -34,7 +34,7 @@ final class Attacher implements Runnable {
       while (session.awaitNeedToMove()) {
         int leaderId = session.takeLeaderToTry();
         failures = attach(route.next(leaderId), leaderId != 0) ? 0 : failures + 1;
-        // Wake up early for the overdue welcome, which also fails when the session ends.
+        // The pause ends early on the overdue hello's reply, or when the session ends.
         var news = overdue == null ? session.ended : overdue.welcome;
         Waits.isDone(news, Math.min(Waits.pauseMs(failures), settings.ttlMs() / 20));
       }
@@ -86,7 +86,8 @@ final class Attacher implements Runnable {
   }
 
   /**
-   * Returns the welcome. A refusal that may come from another cluster becomes a transient error.
+   * Returns the welcome, or throws the refusal. One that may come from another cluster is made
+   * transient.
    */
   private Welcome welcomeOf(Attachment attachment) throws InterruptedException {
     try {
@@ -109,7 +110,8 @@ final class Attacher implements Runnable {
           .mismatch(status.getClusterId(), status.getTopology())
           .orElse(refusal);
     } catch (LockkeeperException error) {
-      // A cluster that denies this client access cannot have its session, so the refusal stands.
+      // A denied status request does not identify the cluster, so trust the refusal only if the
+      // session survives it.
       if (error.isDenial() && !refusal.endsSession()) return refusal;
       return LockkeeperException.unavailable(
           "a node of an unknown cluster refuses at this learned address ("
@@ -163,7 +165,8 @@ final class Attacher implements Runnable {
       throws InterruptedException {
     var advertised = welcome.getTopology().getMembers(0).getClientAddress();
     for (var other : route.all()) {
-      // Skip the node's advertised address, which may lead elsewhere and is checked on use.
+      // Skip the address that this node advertised. It may lead elsewhere, but each use checks the
+      // cluster.
       boolean isOwn = other.toString().equals(advertised) && !route.expectedAt(other).isAny();
       if (isOwn || other.equals(address)) continue;
       if (!isRival(welcome, statusOf(other, authorization))) continue;

@@ -32,7 +32,7 @@ final class Attachment implements NodeConnection.Listener {
   private long renewalSeq;
   private long renewalSentMs = NEVER;
 
-  /** When the first request after the node's last frame was sent. */
+  /** When the oldest request since the node's last frame was sent, or NEVER. */
   private long requestSentMs = NEVER;
 
   private boolean isRefusing;
@@ -86,7 +86,10 @@ final class Attachment implements NodeConnection.Listener {
     if (requestSentMs == NEVER) requestSentMs = BootClock.nowMs();
   }
 
-  /** Renews when due, or to probe a silent node: unlike an acquire, a renewal never has to wait. */
+  /**
+   * Renews when due, or to probe a node that has not replied. A slow acquire proves nothing, as it
+   * may be queued.
+   */
   void renewIfDue(Lease lease, long nowMs) {
     if (renewalSentMs != NEVER || !(lease.needsRenewal(nowMs) || nowMs >= requestSentMs + PROBE_MS))
       return;
@@ -114,8 +117,8 @@ final class Attachment implements NodeConnection.Listener {
   }
 
   /**
-   * Marks the node as refusing. A new stream is exempt, so that a busy cluster causes no constant
-   * moves.
+   * Marks the node as refusing, unless this stream is new, so that a busy cluster does not keep the
+   * session moving.
    */
   void onRefused() {
     isRefusing |= BootClock.nowMs() >= helloSentMs + 4 * silenceMs;

@@ -28,7 +28,7 @@ abstract class Attempt {
   /** Why the run was given up while its work was still running, or null. */
   volatile String loss;
 
-  /** {@code patienceMs} limits the retries of recording an outcome. */
+  /** {@code patienceMs} is how long to keep trying to record an outcome. */
   Attempt(Keeper keeper, AcquireRequest.Builder request, long patienceMs) {
     this.keeper = keeper;
     this.request = request.setRun(SessionKeys.draw()).build();
@@ -57,7 +57,7 @@ abstract class Attempt {
         withdraw();
         throw interrupt;
       } catch (LockkeeperException error) {
-        // The reply was a stored result that has since expired, so ask again.
+        // The lost first reply was a stored result that has since expired, so ask again.
         if (error.is(RefusalCode.REFUSAL_CODE_STALE_REQUEST)) continue;
         if (isReserved || !error.isRefusal()) withdraw();
         throw error;
@@ -119,10 +119,11 @@ abstract class Attempt {
     do {
       try {
         var current = session.isOver() ? keeper.session() : session;
-        // The old session's acquire may still arrive, so the finish must wait for its end.
+        // The old session's acquire may still arrive, so have the cluster wait for that session's
+        // end.
         if (!current.equals(session) && held == null) finish.setAfterSession(session.id());
         CompletableFuture<NumberedReply> reply;
-        // Hold the monitor, or a closed keeper could end its session between these two steps.
+        // End the grant and submit atomically, or a closed keeper could end its session in between.
         synchronized (current) {
           if (held != null && current.equals(session)) wasHeld |= endGrant();
           reply = current.submit(NumberedRequest.newBuilder().setFinish(finish));

@@ -24,8 +24,8 @@ final class BootClock {
   }
 
   /**
-   * Linux can tell a suspend from a change of the wall clock. Elsewhere, each jump forward counts
-   * as a suspend.
+   * Handles a jump of the wall clock. Without Linux's uptime, each jump forward counts as a
+   * suspend.
    */
   private static synchronized void onJump() {
     long skew = System.currentTimeMillis() - awakeMs();

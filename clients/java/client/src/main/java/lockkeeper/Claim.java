@@ -94,7 +94,7 @@ public final class Claim {
 
   /**
    * Returns a claim for a scheduled job. If {@link Keeper#tryAcquire} does not get it, the client
-   * logs why the run is skipped, unless another host has just taken its turn.
+   * logs why the run is skipped, unless another host has only just begun its own run.
    */
   public Claim withSkipReports() {
     return new Claim(request.toBuilder(), options.reportingSkips());

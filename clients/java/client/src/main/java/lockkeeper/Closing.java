@@ -16,7 +16,7 @@ final class Closing {
   /** How long a close waits for the notified holders to release. */
   private static final long WAIT_MS = 2_000;
 
-  /** How long after the close an unreleased handle with no running work is renewed. */
+  /** How long a closed keeper keeps renewing an unreleased handle that has no running work. */
   private static final long RENEWS_MS = 300_000;
 
   private static final int REPORTED_MAX = 20;
@@ -59,7 +59,7 @@ final class Closing {
       session.end(LockkeeperException.closed());
   }
 
-  /** Ends all waits, and notifies all holders. Returns the grants that stay. */
+  /** Ends all waits, and notifies all holders. Returns the grants that are still held. */
   private List<Grant> stopAll() {
     renewsUntilMs = BootClock.nowMs() + RENEWS_MS;
     if (!session.isOver()) {
@@ -79,7 +79,10 @@ final class Closing {
     return session.grants.all();
   }
 
-  /** True for an idle grant that is a membership, an unused key, or marked by coolDownAtClose. */
+  /**
+   * True if the grant has no running work, and is a membership, an unused key, or marked by
+   * coolDownAtClose.
+   */
   private static boolean endsAtClose(Grant grant) {
     return grant.work.isEmpty()
         && (grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER
@@ -103,8 +106,8 @@ final class Closing {
   }
 
   /**
-   * Ends the session if it has no grants. Pending releases may carry a result or a cooldown, so the
-   * session is closed only after their replies, and is otherwise left to expire.
+   * Ends the session and returns true if it has no grants. If pending releases get no reply, the
+   * session is left to expire, because closing it would drop their results and cooldowns.
    */
   private boolean endIfUnused() {
     boolean isUnused;

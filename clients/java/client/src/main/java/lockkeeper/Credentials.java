@@ -27,7 +27,6 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import lockkeeper.internal.Variables;
 
-/** Reads certificates, keys and tokens from files. */
 final class Credentials {
   private static final Pattern PEM = Pattern.compile("-----BEGIN ([A-Z ]+)-----([^-]+)-----END");
   private static final char[] NO_PASSWORD = {};
@@ -121,9 +120,7 @@ final class Credentials {
     throw Arguments.invalid(path + " has no unencrypted key in PEM");
   }
 
-  /**
-   * Converts a key as cert-manager writes it to PKCS #8, taking the algorithm from the public key.
-   */
+  /** Converts a PKCS #1 or SEC 1 key to PKCS #8, taking the algorithm from the public key. */
   private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
     int algorithmAt = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);
     var fields = new ByteArrayOutputStream();

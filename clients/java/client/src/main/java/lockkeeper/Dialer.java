@@ -36,7 +36,7 @@ final class Dialer {
   private Socket plain;
   private boolean isClosed;
 
-  /** {@code limitMs} applies to each wait separately, so that class loading does not count. */
+  /** {@code limitMs} applies to each network wait, so that slow class loading causes no timeout. */
   Socket dial(Address address, List<InetAddress> hosts, Supplier<SSLContext> tls, int limitMs)
       throws IOException {
     var context = tls == null ? null : tls.get();

@@ -8,7 +8,10 @@ import lockkeeper.v1.ChangeKind;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.ClaimRole;
 
-/** Chooses one leader among the programs that campaign under a name, in order of arrival. */
+/**
+ * Chooses one leader among the programs that campaign under a name, by priority and then by
+ * arrival.
+ */
 public final class Election {
   /** The work of a leader. */
   @FunctionalInterface
@@ -28,8 +31,8 @@ public final class Election {
   }
 
   /**
-   * Returns an election whose leader is lost when it has reported no progress for this long: see
-   * {@link Claim#withMaxHold}.
+   * Returns an election in which this program loses its leadership after reporting no progress for
+   * this long: see {@link Claim#withMaxHold}.
    */
   public Election withMaxHold(Duration time) {
     return new Election(keeper, claim.withMaxHold(time));

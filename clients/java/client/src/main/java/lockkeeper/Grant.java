@@ -37,14 +37,15 @@ final class Grant {
   Grant older;
 
   /**
-   * The users with running work, each with its thread or null. They keep a closed keeper renewing.
+   * The users with running work, each with its thread or null. A closed keeper renews while there
+   * are any.
    */
   final Map<Object, Thread> work = new HashMap<>();
 
   /** The shortest maximum hold among the open handles, or 0. */
   long maxHoldMs;
 
-  /** The maximum holds of the open handles, or null until that set first changes. */
+  /** The maximum holds of the open handles. It is created lazily, and is null until then. */
   List<Long> maxHoldsMs;
 
   /** The longest lock delay and cooldown that any grant of the claim has set. */
@@ -83,7 +84,10 @@ final class Grant {
   private boolean isWorkWatched;
   private boolean hasBegun;
 
-  /** The handle, which checkDropped moves to the weak reference later, because those are costly. */
+  /**
+   * The handle. Weak references are costly, so checkDropped creates one only for a grant that
+   * lasts.
+   */
   private Held handle;
 
   private WeakReference<Held> weakHandle;
@@ -168,7 +172,10 @@ final class Grant {
     lost.fire();
   }
 
-  /** True if a key's work has not begun. A plain release would make its outcome unknown. */
+  /**
+   * True for a claim of once or a schedule whose work has not begun. A plain release would make its
+   * outcome unknown.
+   */
   boolean isUnusedKey() {
     return request.hasRun() && !hasBegun;
   }
@@ -240,7 +247,8 @@ final class Grant {
   }
 
   /**
-   * Forgets the grant last, so that the session can retry this call after running out of memory.
+   * Ends the grant and notifies its holder. The grant is forgotten last, so that this can be
+   * retried on a full heap.
    */
   void revoke(String reason) {
     if (revocation == null || (stopped != null && !hasEnded)) revocation = reason;

@@ -32,7 +32,10 @@ final class Grants {
   /** The newest grant of each token, which links to the older ones. */
   private final Map<Long, Grant> byToken = new HashMap<>();
 
-  /** Recent notices by token, kept because a repeated reply to an acquire may arrive after them. */
+  /**
+   * Recent notices by token, kept because a notice may arrive before the resent reply that grants
+   * its claim.
+   */
   private final Map<Long, ClaimNotice> earlyNotices = new LinkedHashMap<>();
 
   private long dropCheckMs;
@@ -42,8 +45,8 @@ final class Grants {
   }
 
   /**
-   * Waits for the grant. After each {@code limitMs} without a reply, calls {@code atLimit}, and
-   * throws its result, or keeps waiting if that is null. Nothing is held unless a handle is
+   * Waits for the grant. After each {@code limitMs} without a reply, throws the error that
+   * {@code atLimit} returns; null means to keep waiting. Nothing is held unless a handle is
    * returned.
    */
   Reply acquire(

@@ -57,7 +57,7 @@ public final class Held implements AutoCloseable {
     session = grant.session;
   }
 
-  /** Returns the fencing token, which is greater than all that the cluster has granted before. */
+  /** Returns the fencing token, which is greater than that of any earlier holder. */
   public long token() {
     return token;
   }
@@ -215,8 +215,8 @@ public final class Held implements AutoCloseable {
   }
 
   /**
-   * Arranges for the keeper's close to release this handle with this cooldown. Work that runs under
-   * the handle ends first. Throws {@link ErrorCode#LOCK_LOST} if the names are no longer held.
+   * Arranges for the keeper's close to release this handle with this cooldown. Running work delays
+   * that release. Throws {@link ErrorCode#LOCK_LOST} if the names are no longer held.
    */
   public void coolDownAtClose(Duration cooldown) {
     synchronized (session) {
@@ -260,7 +260,7 @@ public final class Held implements AutoCloseable {
     }
   }
 
-  /** Releases the handle without offering its lock to the thread's transaction. */
+  /** Releases the handle without letting the thread's transaction keep its lock. */
   void abandon() {
     Waits.isDoneDespiteInterrupts(session.wakeups.of(leave(0)), session.settings.ttlMs());
   }

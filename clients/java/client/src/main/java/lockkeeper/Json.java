@@ -4,7 +4,6 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Writes and reads the little JSON that stored results need. */
 final class Json {
   private static final String VALUE = "sv{[";
   private static final Pattern ESCAPE = Pattern.compile("\\\\(u\\p{XDigit}{4}|[\"\\\\/bfnrt])");
@@ -36,7 +35,6 @@ final class Json {
     return PLAUSIBLE.matcher(json.strip()).matches();
   }
 
-  /** Returns whether the text is exactly one valid JSON value. */
   static boolean isValid(String json) {
     var open = new StringBuilder();
     // The kinds of token that may come next: s is a string, and v is any other scalar.

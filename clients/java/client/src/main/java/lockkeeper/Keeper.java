@@ -17,8 +17,8 @@ import lockkeeper.v1.AcquireRequest;
  * background threads, moves to another node when one fails, and opens a new session after an
  * outage.
  *
- * <p>An {@link InterruptedException} always means that nothing is held and no work has begun. Other
- * failures throw a {@link LockkeeperException}.
+ * <p>An {@link InterruptedException} from a method of this class means that the call holds nothing
+ * and has begun no work. Other failures throw a {@link LockkeeperException}.
  */
 public final class Keeper implements AutoCloseable {
   /** Work that runs under a lock, in the caller's thread, and returns a result. */
@@ -109,8 +109,8 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Waits for the claim for at most this long. An empty result means that others have the names; an
-   * outage throws.
+   * Waits for the claim for at most this long. An empty result means that the names were not free;
+   * an outage throws.
    */
   public Optional<Held> tryAcquire(Claim claim, Duration wait) throws InterruptedException {
     var held = acquirer.acquire(limited(claim, wait), claim.options);
@@ -126,9 +126,9 @@ public final class Keeper implements AutoCloseable {
 
   /**
    * Waits for the claim, runs the work, and releases. Throws {@link ErrorCode#LOCK_LOST} if the
-   * lock was lost during the work. Exceptions from the work propagate unchanged, except those that
-   * imply that nothing was done: an {@link InterruptedException} or an error with
-   * {@link Outcome#NOT_DONE} is wrapped in an error with {@link Outcome#UNKNOWN}.
+   * lock was lost during the work. Exceptions from the work propagate, but an
+   * {@link InterruptedException} or an error with {@link Outcome#NOT_DONE} is wrapped in one with
+   * {@link Outcome#UNKNOWN}, because the work has begun.
    *
    * <p>If the work returns a {@link CompletionStage}, the lock is held until the stage completes.
    * This call does not wait, and returns a stage that completes after the release. A publisher or
@@ -292,9 +292,9 @@ public final class Keeper implements AutoCloseable {
 
   /**
    * Notifies all holders, ends all waits and memberships, and waits up to two seconds for the
-   * releases. It frees no name that the program has not released. Afterwards the keeper renews
-   * while work runs, as in {@link #withLock}, and for up to five minutes for any other handle.
-   * These renewals do not keep the process alive.
+   * releases. Locks that the program has not released stay held: as long as their work runs, as in
+   * {@link #withLock}, and otherwise for up to five minutes. Their renewals do not keep the process
+   * alive.
    */
   @Override
   public void close() {
@@ -334,8 +334,8 @@ public final class Keeper implements AutoCloseable {
   }
 
   /**
-   * Returns how long to wait for a reply. The cluster ends a limited wait, so this is only a
-   * fallback.
+   * Returns how long to wait for an acquire's reply. This is a fallback: the cluster enforces the
+   * caller's timeout.
    */
   long limitMs(AcquireRequest request) {
     return Acquirer.isLimited(request)

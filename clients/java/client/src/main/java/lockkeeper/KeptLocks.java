@@ -26,15 +26,15 @@ final class KeptLocks {
     Grant grant;
 
     /**
-     * The highest token given out for the name. Later handles get no lower one, which a fence would
-     * refuse.
+     * The highest token of the name's handles. A fence may have seen it, so later handles get no
+     * lower one.
      */
     long token;
 
     /** The name's handles. Several are open if the lock is shared or reentrant. */
     final List<Held> handles = new ArrayList<>();
 
-    /** When the name's minimum hold or cooldown ends. Both keep this thread out too. */
+    /** When the name's minimum hold or cooldown ends. Even this thread must wait until then. */
     long freeAtMs;
 
     Name(Grant grant) {
@@ -92,7 +92,7 @@ final class KeptLocks {
   }
 
   /**
-   * Returns true if an open handle, a minimum hold or a cooldown keeps this request from a kept
+   * Returns true if an open handle, a minimum hold or a cooldown blocks the reuse of a requested
    * name.
    */
   synchronized boolean excludes(AcquireRequest wanted) {
@@ -130,7 +130,7 @@ final class KeptLocks {
     }
   }
 
-  /** Removes the shared claim from its transactions, which may still commit. */
+  /** Stops keeping the shared claim. The transactions that kept it can still commit. */
   synchronized void free(Grant shared) {
     for (var each : byTransaction.entrySet()) {
       if (each.getValue().remove(shared)) {
@@ -154,8 +154,8 @@ final class KeptLocks {
           grants.add(rest.grant);
         } else if (name != null) {
           grants.add(name.grant);
-          // Any token granted while the name was held is below the next holder's, so use the
-          // highest.
+          // The highest token is safe for all the names, because their next holders get higher
+          // ones.
           token = Math.max(token, name.token);
         } else {
           throw new LockkeeperException(
@@ -267,7 +267,8 @@ final class KeptLocks {
       if (isStillKept || name == null || !name.grant.equals(grant)) continue;
       freeAtMs = Math.max(freeAtMs, names.remove(text).freeAtMs);
     }
-    // The cluster knows only the first claim's minimum hold, so send a longer one as a cooldown.
+    // Reuses may have extended the minimum hold without the cluster's knowledge, so send the rest
+    // as a cooldown.
     boolean isKnown = freeAtMs <= grant.grantedMs + grant.request.getMinHoldMs();
     synchronized (grant.session) {
       grant.leave(transaction, isKnown ? 0 : Math.max(0, freeAtMs - BootClock.nowMs()));

@@ -6,7 +6,7 @@ final class Lease {
   private volatile long sentMs;
   private volatile long awakeMs = BootClock.nowMs();
 
-  /** The longest time between two ticks since the last renewal. */
+  /** The longest time between two ticks of the renewer thread since the last renewal. */
   private volatile long longestGapMs;
 
   Lease(long ttlMs, long sentMs) {
@@ -24,7 +24,9 @@ final class Lease {
     awakeMs = nowMs;
   }
 
-  /** Returns a suffix for an error message, which is empty unless a pause explains the loss. */
+  /**
+   * Returns a suffix for an error message if a pause of this process explains the loss, or else "".
+   */
   String describePause(long nowMs) {
     long gapMs = Math.max(longestGapMs, nowMs - awakeMs);
     if (gapMs < ttlMs / 3) return "";

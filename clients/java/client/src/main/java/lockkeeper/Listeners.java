@@ -7,7 +7,6 @@ import java.util.Queue;
 final class Listeners {
   private final Threads threads;
 
-  /** Null until the first listener is added, because most handles have none. */
   private Queue<Runnable> waiting;
 
   private boolean hasHappened;

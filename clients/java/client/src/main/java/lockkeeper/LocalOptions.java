@@ -8,8 +8,8 @@ import java.time.Duration;
  * @param maxHoldMs the maximum hold, or 0 for none
  * @param isCampaign whether a long wait behind another session is normal
  * @param reportsSkips whether a failed try is reported as a skipped run
- * @param isObserved whether the thread's transactions and entities depend on the claim
- * @param sparesTransaction whether the caller decides if an interrupt fails the transaction
+ * @param isObserved whether transactions keep the lock, and its grant refreshes JPA entities
+ * @param sparesTransaction whether the thread's transaction may commit after an interrupted wait
  */
 record LocalOptions(
     long maxHoldMs,

@@ -13,7 +13,7 @@ import lockkeeper.v1.NameState;
 
 /**
  * Reports why a session's claims have waited longer than its TTL, per name and at growing
- * intervals. The renewer polls for such claims, so an acquire needs no timer.
+ * intervals.
  */
 final class LongWaits {
   private static final String NO_REPLY = "the cluster does not reply: ";
@@ -59,7 +59,8 @@ final class LongWaits {
       var throughout =
           own.getOrDefault(entry.getKey(), List.of()).stream()
               .filter(grant -> grant.grantedMs <= request.sinceMs)
-              // Ignore own permits, because tasks that share a semaphore normally take turns.
+              // Waiting behind this session's own permits is normal, so do not report them as the
+              // cause.
               .filter(_ -> request.acquire.getMode() != ClaimMode.CLAIM_MODE_PERMITS)
               .toList();
       Runnable report = () -> report(entry.getKey(), name, request, throughout);
@@ -109,10 +110,11 @@ final class LongWaits {
         state.getHoldersCount() > 0 && state.getHolders(0).getSessionId() != session.id();
     var reason = state.getWaitReason();
     if (!own.isEmpty() && !state.hasWaitReason()) log(text, request, describe(own), true);
-    // Stay silent for a candidate that is, or probably is, a healthy standby.
+    // Report nothing for an election candidate while another session leads, or the name is
+    // unreadable.
     else if (request.isCampaign && (isLed || name.isDenied)) return;
     else if (!state.hasWaitReason()) log(text, request, cause, false);
-    // If the claim waits for another of its names, that name gets the report.
+    // Report only the name that blocks the claim.
     else if (reason.getName().equals(text))
       log(text, request, reason.getText(), !own.isEmpty() && reason.getWaitsForOwnHold());
   }

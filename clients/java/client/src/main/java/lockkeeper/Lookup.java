@@ -30,7 +30,9 @@ final class Lookup<T> {
     throw known != null ? known : LockkeeperException.unavailable(source + " has not answered");
   }
 
-  /** Returns the latest failure as a suffix for an error message, if an older value hid it. */
+  /**
+   * If the last call failed and an older value is in use, returns the failure as a message suffix.
+   */
   String describeFailure() {
     var known = failure;
     return last == null || known == null ? "" : " (" + known.getMessage() + ")";

@@ -15,9 +15,8 @@ import lockkeeper.v1.ReleaseRequest;
 /**
  * Ends a session's claims that reach their maximum hold. Guarded by the session's monitor.
  *
- * <p>Nodes start no lock delay on a release, so the last release of such a claim must carry the
- * delay as a cooldown. These releases therefore wait for other requests on the claim. Reentrant
- * acquires and the close of the session wait for these releases.
+ * <p>Nodes start no lock delay on a release, so the client sends the delay as a cooldown. Only a
+ * claim's last release starts a cooldown, so it waits for the other requests on the claim.
  */
 final class MaxHolds {
   /** A claim whose handles are lost, and which the cluster may still have. */
@@ -98,7 +97,8 @@ final class MaxHolds {
   }
 
   /**
-   * Returns the releases that a reentrant acquire must wait for to avoid an expired token, or null.
+   * Returns the releases that must finish first, so that an acquire reenters no expired claim, or
+   * null.
    */
   CompletableFuture<Void> gateFor(AcquireRequest wanted) {
     if (!wanted.getReentrant() || expiries.isEmpty()) return null;
@@ -141,8 +141,7 @@ final class MaxHolds {
    * flight.
    */
   private CompletableFuture<Void> settleOthers(AcquireRequest claim, Grant grant) {
-    // Skip the scan if the claim has no owner and so cannot be reentered. Thousands may expire at
-    // once.
+    // A claim without an owner cannot be reentered, so skip the costly scan.
     if (claim.getOwner().isEmpty()) return CompletableFuture.completedFuture(null);
     for (var request : List.copyOf(session.requests.all())) {
       if (request.isWaiting() && mayReenter(request.acquire, claim))
@@ -158,7 +157,7 @@ final class MaxHolds {
   }
 
   /**
-   * If the cluster refuses the cooldown, keeps the claim for that long instead, and then releases
+   * Sends the release. If its cooldown is refused, holds the claim for that long, and then releases
    * it.
    */
   private CompletableFuture<NumberedReply> release(

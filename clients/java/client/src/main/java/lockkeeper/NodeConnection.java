@@ -24,8 +24,8 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.Refusal;
 
 /**
- * Carries the frames of calls to one node. Only its own threads use the socket, so no interrupt can
- * close it.
+ * Carries the frames of calls to one node. Application threads never use the socket, so their
+ * interrupts cannot close it.
  */
 final class NodeConnection implements AutoCloseable {
   private static final int OPEN = 1;
@@ -49,8 +49,8 @@ final class NodeConnection implements AutoCloseable {
   final Address address;
 
   /**
-   * Identifies the cluster's history. Revisions are comparable only between connections with the
-   * same value.
+   * Changes when the cluster may have been replaced. Revisions are comparable only between
+   * connections with the same value.
    */
   volatile long history;
 

@@ -76,7 +76,9 @@ final class Offer extends Attempt {
           LockkeeperException.unavailable(name + " waits until its last run is recorded"));
   }
 
-  /** Runs the job in its own thread, so that an interrupt for a loss never reaches the caller. */
+  /**
+   * Runs the job in its own thread, so that a lost lock can interrupt the job and not the caller.
+   */
   @SuppressWarnings("Interruption") // Jobs expect to be interrupted.
   private void supervise(Schedule.Job job, long atMostMs) {
     var grant = held.grant;

@@ -5,12 +5,12 @@ import java.util.function.Function;
 import lockkeeper.v1.ClaimMode;
 
 /**
- * Runs work at most once for a key, and gives its result to all callers in every language. Work
- * that has begun runs again only if it throws a {@link NotDoneException}, or an operator settles
- * the key. An instance is immutable.
+ * Runs work at most once for a key, and gives its result to all callers in every language. Until
+ * the key expires, work that has begun runs again only if it throws a {@link NotDoneException}, or
+ * an operator settles the key. An instance is immutable.
  *
  * <p>Inside a Spring transaction that may write, the result is recorded at the commit, and a
- * rollback makes the outcome unknown. Until then, only the same thread gets the result.
+ * rollback makes the outcome unknown. Before the commit, only the same thread gets the result.
  */
 public final class Once {
   static final String UNKNOWN = "(unknown)";

@@ -10,7 +10,7 @@ public enum Outcome {
   NOT_DONE,
   /** The work was done, and must not be repeated. */
   DONE,
-  /** The work may have been done. Ask the resource before you repeat it. */
+  /** The work may have been done. Check whether it took effect before you repeat it. */
   UNKNOWN;
 
   /**

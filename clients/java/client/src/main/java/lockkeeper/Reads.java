@@ -61,7 +61,8 @@ record Reads(Keeper keeper, String name) {
       try {
         return read.until(endMs);
       } catch (LockkeeperException error) {
-        // Retry once for an expired token, and whenever a page's last claim has left (NOT_HELD).
+        // Retry an expired token once. NOT_HELD means that the previous page's last claim has left,
+        // so list again.
         boolean mayPass =
             failures == 0 ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (!mayPass && !error.is(RefusalCode.REFUSAL_CODE_NOT_HELD)) throw error;

@@ -19,10 +19,12 @@ import lockkeeper.v1.NumberedRequest;
  */
 final class Requests {
   static final class Request {
-    /** Completed in the session's monitor, so its dependents must never run application code. */
+    /** Completed in the session's monitor, so its callbacks must never run application code. */
     final CompletableFuture<NumberedReply> reply = new CompletableFuture<>();
 
-    /** These four fields are set only for an acquire. A cancellation sets only the first. */
+    /**
+     * The next four fields are set only for an acquire. Its cancellation sets only {@code acquire}.
+     */
     AcquireRequest acquire;
 
     CompletableFuture<Grants.Reply> granted;
@@ -42,7 +44,7 @@ final class Requests {
     }
 
     /**
-     * True for a schedule's offer that is simply waiting for its run, not backing off after a
+     * True for a schedule's acquire that is waiting for the next run, not backing off after a
      * refusal.
      */
     boolean isWaitingOffer() {
@@ -103,7 +105,10 @@ final class Requests {
     return request;
   }
 
-  /** Gives up an unanswered acquire. If it has been granted, the cluster releases it. */
+  /**
+   * Gives up an unanswered acquire. If the cluster has already granted it, the cancellation
+   * releases it.
+   */
   void cancel(Request request, LockkeeperException reason) {
     if (!request.reply.completeExceptionally(reason)) return;
     var cancellation = new Request();

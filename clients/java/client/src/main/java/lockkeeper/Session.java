@@ -91,8 +91,8 @@ final class Session {
   }
 
   /**
-   * Marks the session as failed after an error that may have corrupted its state, such as a full
-   * heap. Allocates nothing, and leaves the cleanup to the renewer.
+   * Marks the session as failed after an error that may have corrupted its state, such as
+   * OutOfMemoryError. Allocates nothing, and leaves the cleanup to the renewer.
    */
   <T extends Throwable> T fail(T error) {
     if (failure == null) failure = error;
@@ -102,7 +102,7 @@ final class Session {
 
   /** The renewer's loop. It survives any error, and runs until the session is cleaned up. */
   private void renew() {
-    // A tick is well below the margin of the lease, so a holder is notified in time.
+    // A tick is well below the lease's safety margin, so a holder learns of a loss in time.
     long tickMs = Math.max(5, Math.min(100, settings.ttlMs() / 100));
     for (long pauseMs = tickMs; ; ) {
       try {
@@ -120,7 +120,10 @@ final class Session {
     }
   }
 
-  /** Reads the clock, so the result is correct even right after a freeze. */
+  /**
+   * Returns true if the session has ended. Reads the clock, so it is correct even right after a
+   * freeze.
+   */
   boolean isOver() {
     return (ended.isDone() || failure != null || lease == null || lease.isOver(BootClock.nowMs()))
         && endIfDue();
@@ -227,7 +230,8 @@ final class Session {
   }
 
   /**
-   * Returns the leader to move to, or 0. Each is tried only once, because it may be unreachable.
+   * Returns the id of the leader to move to, or 0. A new leader is tried only once, because it may
+   * be unreachable.
    */
   synchronized int takeLeaderToTry() {
     int id = leaderToTry;
@@ -252,8 +256,8 @@ final class Session {
   }
 
   /**
-   * Switches to a welcomed stream, unless the current one has recovered and this is no move to the
-   * leader.
+   * Switches to a welcomed stream, and returns whether it did. A healthy stream is replaced only to
+   * reach the leader.
    */
   synchronized boolean adopt(Attachment next, boolean isToLeader) {
     if (isOver()) return false;
@@ -286,7 +290,8 @@ final class Session {
   private void apply(Attachment from, AttachResponse response) {
     if (isOver() || !isOpen()) return;
     from.onHeard();
-    // Handle notices first, because a repeated grant may share a frame with its loss.
+    // Handle notices first, because one frame may have both a resent grant and the notice of its
+    // loss.
     response.getNoticesList().forEach(grants::onNotice);
     for (var reply : response.getRepliesList()) onReply(from, reply);
     if (response.hasTopology() && from == current) onTopology(response.getTopology());

@@ -124,7 +124,10 @@ public final class Settings {
     return this;
   }
 
-  /** Opens a session. Later changes of these settings do not affect it. */
+  /**
+   * Returns a keeper, whose session is open unless {@link #lazy} is set. Later changes of these
+   * settings do not affect it.
+   */
   public Keeper connect() throws InterruptedException {
     var nodes =
         addresses != null

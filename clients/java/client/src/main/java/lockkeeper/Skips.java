@@ -39,7 +39,7 @@ final class Skips {
         var cause = state.hasWaitReason() ? ": " + state.getWaitReason().getText() : "";
         Reports.inform("a run of " + Json.quote(text) + " was skipped" + cause);
       } else {
-        // The name is healthy, so reset the interval to its minimum.
+        // The skip is normal, so reset the interval between checks to its minimum.
         name.intervals = new Intervals(ttlMs);
         name.intervals.takeIfDue(BootClock.nowMs());
       }

@@ -28,7 +28,8 @@ record Terms(Keeper keeper, Claim claim, String activity) {
       } catch (LockkeeperException error) {
         if (error.code() != ErrorCode.UNAVAILABLE && error.code() != ErrorCode.LOCK_LOST)
           throw error;
-        // An attempt that lasted this long had a healthy session, so it resets the failure count.
+        // An attempt that lasted this long must have had a session, so this failure begins a new
+        // outage.
         long failingMs = keeper.settings.connectTimeoutMs() + 2 * keeper.settings.ttlMs();
         if (BootClock.nowMs() - beganMs > failingMs) failures.reset();
         failures.pauseAfter(error);
@@ -37,8 +38,8 @@ record Terms(Keeper keeper, Claim claim, String activity) {
   }
 
   /**
-   * Runs the term in its own thread, so that an interrupt for a loss never reaches the caller.
-   * Returns false if the claim ended first. Stopping the term allocates nothing.
+   * Runs the term in its own thread, so that a lost claim can interrupt the term and not the
+   * caller. Returns false if the claim ended first. Stopping the term allocates nothing.
    */
   @SuppressWarnings("Interruption") // Terms expect to be interrupted.
   private boolean serve(Held held, Term term) throws InterruptedException {

@@ -54,7 +54,7 @@ final class Threads {
   }
 
   /**
-   * Starts the listener's thread from the notifier, because starting thousands would delay
+   * Starts the listener's thread in the background, because starting thousands here would delay
    * renewals.
    */
   void startListener(Runnable listener) {
@@ -81,7 +81,9 @@ final class Threads {
     LockSupport.parkNanos(ms * 1_000_000);
   }
 
-  /** Waits for the keeper's threads, with a limit, because some run application code. */
+  /**
+   * Waits for the keeper's threads to end. The wait is limited, because some run application code.
+   */
   void awaitEnd(long limitMs) {
     long endMs = BootClock.nowMs() + limitMs;
     started.remove(Thread.currentThread());

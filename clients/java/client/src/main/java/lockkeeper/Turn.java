@@ -89,7 +89,7 @@ final class Turn extends Attempt {
   }
 
   /**
-   * Ends the session on an Error such as a full heap, so that finished work does not keep its key.
+   * Runs the recording. An Error such as a full heap ends the session, or the key would stay held.
    */
   private <T> T recorded(Supplier<T> recording) {
     try {
@@ -126,7 +126,8 @@ final class Turn extends Attempt {
   }
 
   /**
-   * Records the failure, and wraps it, so that a NotDoneException does not apply to enclosing work.
+   * Records the failure and wraps it, so that an enclosing {@link Once} never sees a bare
+   * NotDoneException.
    */
   private LockkeeperException failed(Throwable error) {
     if (error instanceof InterruptedException) Thread.currentThread().interrupt();

@@ -6,8 +6,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
 /**
- * Delays waking the callers of a frame's replies until the session's monitor is free, so that they
- * do not all block on it.
+ * Wakes the threads that wait for replies only once the session's monitor is free, so that they do
+ * not all block on it.
  */
 final class Wakeups {
   private final Object monitor;

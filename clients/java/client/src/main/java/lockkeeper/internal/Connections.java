@@ -10,9 +10,9 @@ public final class Connections {
   private Connections() {}
 
   /**
-   * Returns whether the driver has begun a transaction. The test is to change the read-only flag,
-   * which JDBC forbids during one. Setting the same value could be answered by the pool, so that is
-   * done only with autocommit, where the driver may send a change to the server.
+   * Returns whether the driver has begun a transaction, by toggling the read-only flag, which JDBC
+   * forbids during one. With autocommit, it only sets the current value, because a change may be
+   * sent to the server.
    */
   public static boolean hasBegun(Connection connection) throws SQLException {
     boolean isReadOnly = connection.isReadOnly();

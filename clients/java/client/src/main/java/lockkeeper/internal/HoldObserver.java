@@ -22,8 +22,8 @@ public interface HoldObserver {
     void keep(Runnable check, Runnable release);
 
     /**
-     * Tells the listener once whether the writes so far were certainly committed. A rollback to an
-     * earlier savepoint reports false at once.
+     * Tells the listener once whether the writes so far were certainly committed. A rollback to a
+     * savepoint from before this call reports false at once.
      */
     void onOutcome(Consumer<Boolean> listener);
 
@@ -54,14 +54,14 @@ public interface HoldObserver {
   }
 
   /**
-   * Prevents the transaction's commit after an interrupted wait, which causes no rollback by
-   * itself.
+   * Prevents the transaction's commit after an interrupted wait, as Spring does not roll back for
+   * InterruptedException.
    */
   default void onInterrupted(InterruptedException interrupt) {}
 
   /**
-   * Returns a check that a long wait polls: true means that the holder may be waiting for a row of
-   * this thread. Returns null if the thread's transactions cannot have locked rows.
+   * Returns a check, polled during a long wait, of whether the lock's holder may be waiting for a
+   * row that this thread has locked. Returns null if the thread can have locked no rows.
    */
   default BooleanSupplier watchRows() {
     return null;

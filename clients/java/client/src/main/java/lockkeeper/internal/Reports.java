@@ -7,8 +7,8 @@ import java.util.logging.Logger;
 import java.util.stream.Stream;
 
 /**
- * Writes the library's log messages. A logger is application code, so never call this class in the
- * session's monitor or from a thread that renews.
+ * Writes the library's log messages. A logger is application code, so never log in the session's
+ * monitor or from a thread that renews.
  */
 public final class Reports {
   private static final String NAME = "lockkeeper";
@@ -33,7 +33,10 @@ public final class Reports {
     LOG.log(level(), message);
   }
 
-  /** Returns false if {@link #inform} would log nothing, so that the caller can skip a read. */
+  /**
+   * Returns false if {@link #inform} would log nothing, so that the caller can skip preparing a
+   * message.
+   */
   public static boolean isInforming() {
     return LOG.isLoggable(level());
   }

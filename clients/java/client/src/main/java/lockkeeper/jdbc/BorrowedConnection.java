@@ -40,8 +40,8 @@ final class BorrowedConnection {
   private boolean isReadOnly;
 
   /**
-   * Borrows from the pool. An open transaction is refused before any statement, unless it is
-   * Hikari's setup.
+   * Borrows from the pool. Refuses a connection that is in a transaction, unless Hikari's own setup
+   * began it.
    */
   BorrowedConnection(DataSource source, long ownWaitMs) throws SQLException {
     this.source = source;
@@ -81,8 +81,9 @@ final class BorrowedConnection {
   }
 
   /**
-   * Prefers the connection that the thread keeps between transactions, as under open-in-view,
-   * because such threads may have drained the pool. No application code may run on it.
+   * Prefers the connection that the thread keeps between transactions, as under Spring's
+   * open-in-view, because such threads may have drained the pool. Run only the guard's own
+   * statements on it.
    */
   static BorrowedConnection ofThreadOrPool(DataSource source, long ownWaitMs) throws SQLException {
     var own = OBSERVER.idleConnection(source);
@@ -113,7 +114,10 @@ final class BorrowedConnection {
         "this guard needs PostgreSQL");
   }
 
-  /** Sends BEGIN itself, because with autosave the driver would put a savepoint before a SET. */
+  /**
+   * Sends an explicit BEGIN: with autosave, the driver would wrap SET TRANSACTION in a savepoint,
+   * where it fails.
+   */
   void beginReadCommitted() throws SQLException {
     connection.setAutoCommit(true);
     execute("begin isolation level read committed");
@@ -130,7 +134,6 @@ final class BorrowedConnection {
     hasWorkStarted = true;
   }
 
-  /** Runs the steps, and then gives the connection back. */
   <T> T use(Steps<T> steps) throws SQLException {
     try {
       return steps.run(this);
@@ -143,7 +146,8 @@ final class BorrowedConnection {
   }
 
   /**
-   * A standby refuses serializable with 0A000. Once the work has started, that code is ambiguous.
+   * True if the server is read-only. 0A000 (a standby refusing serializable) counts only before the
+   * work starts.
    */
   private boolean meansReadOnly(Exception error) {
     return Failure.isCausedBy(error, hasWorkStarted ? "25006" : "25006|0A000");

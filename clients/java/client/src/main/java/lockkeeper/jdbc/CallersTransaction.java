@@ -11,7 +11,7 @@ import lockkeeper.LockkeeperException;
  *
  * <p>The transaction locks its fence rows at once, and keeps them until it ends. So no earlier
  * holder can commit meanwhile, and no second connection is needed. A rollback undoes the raised
- * token, and an earlier holder is then stopped only by the check of its own lock.
+ * token, so the database then accepts an earlier holder again.
  */
 record CallersTransaction(Connection connection, Held held, Limits limits) {
   private interface Step {
@@ -47,7 +47,8 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
       try {
         assertHeld.run();
         runWithLimits(step);
-        // Check again, because a later holder may have come and rolled back during the wait.
+        // Check again: during the wait, a later holder may have had the lock, and left no token by
+        // rolling back.
         assertHeld.run();
       } catch (SQLException | LockkeeperException error) {
         forbidCommit(error);
@@ -58,7 +59,7 @@ record CallersTransaction(Connection connection, Held held, Limits limits) {
     }
   }
 
-  /** Each step sets the limits, because a rollback to a savepoint undoes them. */
+  /** Sets the timeouts for each step, because a rollback to a savepoint undoes them. */
   private void runWithLimits(Step step) throws SQLException {
     try (var statement = connection.createStatement()) {
       statement.execute(limits.ofIdleTime() + "; " + limits.ofUnreadResults());

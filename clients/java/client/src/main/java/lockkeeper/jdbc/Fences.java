@@ -12,7 +12,7 @@ import lockkeeper.Held;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 
-/** The rows of lockkeeper_fences for one claim. All guards use them in the same way. */
+/** The rows of lockkeeper_fences for one claim. */
 final class Fences {
   private static final Pattern NUMBERED = Pattern.compile("#[0-9]+\\z");
   private static final String RAISE =
@@ -25,8 +25,8 @@ final class Fences {
   private static final String READ_AND_LOCK = READ + " for share";
 
   /**
-   * The rows of one fence. A name such as pool#1 may be a lock or a permit, so it has a shared row
-   * and one for each kind. For other names, all three are the same row.
+   * The rows of one fence. A name such as pool#1 may be a lock or a permit, so it has a shared row,
+   * one for this claim's kind, and one for the other kind. Other names have only one row.
    */
   private record Fence(String shared, String own, String other) {
     static Fence of(String name, String ownKind, String otherKind) {
@@ -100,7 +100,8 @@ final class Fences {
   }
 
   /**
-   * Copies a token that the SQL procedure wrote only to the shared row into the rows of both kinds.
+   * Copies a token that the procedure lockkeeper_fence left in the shared row to the lock's and the
+   * permit's rows.
    */
   private void adoptOldTokens() throws SQLException {
     raiseRows(fences.stream().flatMap(Fence::rows), 0);

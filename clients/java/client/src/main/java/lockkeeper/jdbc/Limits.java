@@ -12,8 +12,8 @@ record Limits(long idleMs) {
   }
 
   /**
-   * Builds a TCP timeout for a holder that freezes during a large result, which is not idle time.
-   * Needs PostgreSQL 12.
+   * Builds a TCP timeout, because the idle timeout misses a holder that freezes while reading a
+   * result. Needs PostgreSQL 12.
    */
   String ofUnreadResults() {
     return "select set_config('tcp_user_timeout', '"
@@ -22,8 +22,8 @@ record Limits(long idleMs) {
   }
 
   /**
-   * Builds a query that sets the lock timeout and returns a row, unless the application has set its
-   * own.
+   * Builds a query that sets the lock timeout and returns a row. It does neither if a timeout is
+   * already set.
    */
   String ofLockWaits() {
     return "select set_config('lock_timeout', '"

@@ -29,7 +29,8 @@ final class PoolEviction {
 
   /** Returns false if the pool might lend this connection again after {@link #discard}. */
   static boolean replaces(DataSource source, Connection connection) throws SQLException {
-    // Identify the pool by a statement, which Spring's proxies do not hide, or else by the source.
+    // Identify the pool by its statements' class, which Spring's proxies do not hide, or else by
+    // the data source.
     try (var statement = connection.createStatement()) {
       Object maker =
           Proxy.isProxyClass(statement.getClass())

@@ -18,11 +18,14 @@ import lockkeeper.Outcome;
  * share a guard.
  */
 public final class PostgresGuard {
-  /** Limits the retries after conflicts in the guard's own statements. */
+  /**
+   * Limits the retries after deadlocks and serialization failures in the guard's own statements.
+   */
   private static final int ATTEMPTS_MAX = 10;
 
   /**
-   * Makes a commit fail while this cursor is open, because PostgreSQL evaluates it at the commit.
+   * Declares a cursor whose query fails. PostgreSQL runs it at the commit, so nothing commits until
+   * it is closed.
    */
   private static final String FORBID_COMMITS =
       "declare lockkeeper_guard cursor with hold for select"
@@ -123,8 +126,9 @@ public final class PostgresGuard {
    * Makes the commit of your own transaction on this connection depend on the lock. Call it before
    * the first read that must be protected. If it throws, the transaction cannot commit. Otherwise
    * the next holder waits until the transaction ends or reaches the idle timeout. This call waits
-   * for at most twice the idle timeout. The token counts only once committed, so call
-   * {@link #raise} first if the transaction has effects outside the database.
+   * for a row for at most your {@code lock_timeout}, or else twice the idle timeout. A rollback
+   * undoes the token, so call {@link #raise} first if the transaction has effects outside the
+   * database.
    */
   public void fence(Held held, Connection connection) {
     requireExclusive(held, connection);
@@ -143,8 +147,8 @@ public final class PostgresGuard {
   /**
    * Commits the token in a short transaction of its own, so that no earlier holder can commit
    * afterwards. Call it before fenced transactions that have effects outside the database, run
-   * concurrently, or use an isolation level above read committed. It waits for at most twice the
-   * idle timeout. Under Spring's open-in-view, it uses the request's connection.
+   * concurrently, or use an isolation level above read committed. Its wait is limited as in
+   * {@link #fence}. Under Spring's open-in-view, it uses the request's connection.
    */
   public void raise(Held held) {
     requireExclusive(held, source);
@@ -203,10 +207,7 @@ public final class PostgresGuard {
     }
   }
 
-  /**
-   * Checks whether a conflict was caused by a later holder's token, as happens above read
-   * committed.
-   */
+  /** Returns LOCK_LOST instead of the conflict if a later holder has raised the token. */
   private LockkeeperException staleTokenOr(LockkeeperException conflict, Held held) {
     try {
       borrow().use(borrowed -> commitToken(borrowed, held, limits.ofIdleTime()));
@@ -280,7 +281,7 @@ public final class PostgresGuard {
   }
 
   /**
-   * True if the work has ended the transaction, which it can do through a statement's connection.
+   * True if the work has ended the transaction, as it can through {@code Statement.getConnection}.
    */
   private static boolean wasEndedByWork(BorrowedConnection borrowed) {
     try {
@@ -291,7 +292,10 @@ public final class PostgresGuard {
     }
   }
 
-  /** The cursor proves that the transaction survived, even if autosave released the savepoint. */
+  /**
+   * True if the guard's cursor exists. The transaction has then survived, even if its savepoint is
+   * gone.
+   */
   private static boolean hasCursor(BorrowedConnection borrowed) {
     try {
       borrowed.execute("close lockkeeper_guard");

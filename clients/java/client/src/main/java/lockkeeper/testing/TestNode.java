@@ -50,9 +50,7 @@ public final class TestNode implements AutoCloseable {
     return new TestNode().ready();
   }
 
-  /**
-   * Starts a node whose tokens exceed those of earlier tests, for a database that keeps its fences.
-   */
+  /** Starts a node whose tokens exceed those that earlier tests have left in a database. */
   public static TestNode startWithTokensFromClock() throws IOException, InterruptedException {
     return new TestNode("--tokens-from-clock").ready();
   }

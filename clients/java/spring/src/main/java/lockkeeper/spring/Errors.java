@@ -5,7 +5,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
 
-/** Creates this module's errors, all with the outcome NOT_DONE. */
+/** Creates errors with the outcome NOT_DONE, and validates arguments. */
 final class Errors {
   private Errors() {}
 

@@ -9,8 +9,8 @@ import lockkeeper.Keeper;
 
 /**
  * Records in the cluster that a run was extended. A claim's lock delay cannot change, so the run
- * takes a second name with a longer delay. That name is shared, so only a lost host's delay keeps
- * anybody out.
+ * takes a shared lock on a second name, with a longer delay. That lock blocks other hosts only
+ * after its holder is lost.
  */
 final class Extension {
   private final Keeper keeper;
@@ -24,7 +24,7 @@ final class Extension {
     delay = firstDelay;
   }
 
-  /** Returns true if no lost host's extension can still be in force. */
+  /** Returns false while the lock delay of a lost host's extended run is in force. */
   boolean admits() throws InterruptedException {
     var probe = keeper.tryAcquire(claim);
     probe.ifPresent(Held::release);

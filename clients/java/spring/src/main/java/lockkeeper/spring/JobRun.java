@@ -73,7 +73,7 @@ final class JobRun {
     }
     held.onLost(
         error -> {
-          // Closing the keeper also calls this listener, but keeps the lock.
+          // A close also calls this listener, so check that the lock is really gone.
           if (!Internals.isClaimed(held) && end()) cleanUpAfterLoss(error.getMessage());
         });
   }
@@ -124,13 +124,17 @@ final class JobRun {
   }
 
   /**
-   * Stops the shutdown from waiting for the calling thread's own transaction. The lock stays held.
+   * Stops the shutdown from waiting for this run if the calling thread's own transaction keeps its
+   * lock.
    */
   void excuseFromShutdown() {
     if (Thread.currentThread().equals(keptBy)) reportFreed();
   }
 
-  /** Only logs a failed release, because an exception would replace the job's own result. */
+  /**
+   * Releases the lock after its last user. A failure is only logged, because an exception would
+   * replace the job's result.
+   */
   private void leave() {
     if (users.decrementAndGet() > 0) return;
     end();

@@ -86,8 +86,8 @@ public final class KeeperLock implements Lock {
   }
 
   /**
-   * Waits in the cluster first, where deadlocks are detected. The local lock is then free, unless
-   * its owner has lost the name.
+   * Takes the cluster's lock first, because only the cluster detects deadlocks. The local lock is
+   * then free, unless a thread that lost the name still has it.
    */
   private boolean enter(LocalLocks.Local local, long waitNs) throws InterruptedException {
     long endNs = System.nanoTime() + waitNs;

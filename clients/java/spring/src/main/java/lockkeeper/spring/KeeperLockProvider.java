@@ -22,7 +22,7 @@ import net.javacrumbs.shedlock.support.LockException;
 
 /**
  * Provides locks to ShedLock. A job does not stop when its host is cut off, so a lost host's lock
- * is granted to nobody for {@code lockAtMostFor}. Other hosts skip a job for 5 s after a run
+ * is granted to nobody for {@code lockAtMostFor}. Other hosts skip a job for up to 5 s after a run
  * begins, so that a host that fires late does not repeat the run.
  */
 public final class KeeperLockProvider implements ExtensibleLockProvider, AutoCloseable {
@@ -73,7 +73,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
 
   /**
    * Begins no more runs, and waits for those in progress for at most the shutdown timeout. Spring
-   * calls this before it closes the keeper. A second call waits for up to 2 s more.
+   * calls this before it closes the keeper. A later call waits for up to 2 s even after the
+   * timeout.
    */
   @Override
   public void close() {
@@ -123,8 +124,8 @@ public final class KeeperLockProvider implements ExtensibleLockProvider, AutoClo
 
   /**
    * Returns a job's lock, with its token, for a guard. Pass the name without the prefix. Only the
-   * job's thread may call this, so that a late run never gets the next run's token. That thread may
-   * pass the handle on.
+   * job's thread may call this, so that an overdue run never gets the next run's token. That thread
+   * may pass the handle on.
    */
   public Held held(String name) {
     var run = runs.get(Errors.present("the name", name));

@@ -6,7 +6,7 @@ import lockkeeper.Keeper;
 import org.springframework.integration.support.locks.LockRegistry;
 
 /**
- * Provides locks to Spring Integration. They need no renewal, and the registry keeps nothing for
+ * Provides locks to Spring Integration. The keeper renews them, and the registry keeps nothing for
  * unused keys.
  */
 public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {

@@ -7,7 +7,7 @@ import lockkeeper.Held;
 
 /**
  * Keeps a local lock for each name in use, so that a process's threads exclude each other even
- * after a loss.
+ * after the cluster's lock is lost.
  */
 final class LocalLocks {
   static final class Local {

@@ -109,7 +109,8 @@ public final class TransactionFence {
   }
 
   /**
-   * Checks the fence before the commit. The rows stay locked through JPA's flush until the commit.
+   * Checks the fence before the commit. JPA flushes later, which is safe because the fence rows
+   * stay locked.
    */
   private final class Check implements TransactionSynchronization {
     final Held lock;
@@ -117,7 +118,7 @@ public final class TransactionFence {
     RuntimeException refusal;
     boolean isEnding;
 
-    /** True if a later claim of this transaction has raised the fence of one of these names. */
+    /** True if this transaction has since fenced one of this lock's names with a higher token. */
     boolean isOvertaken;
 
     Check(Held lock, Connection connection) {

@@ -16,11 +16,14 @@ import lockkeeper.LockkeeperException;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /**
- * Keeps other hosts from repeating a run that has just begun here. A minimum hold would also skip
- * this host's next runs, so the host holds a second name instead: the job's turn.
+ * Keeps other hosts from repeating a run that has just begun here. A minimum hold would also block
+ * this host's next runs, so the host briefly holds a second lock instead: the job's turn.
  */
 final class Turns {
-  /** How late another host's request may arrive, as during a failover. */
+  /**
+   * How long a turn is kept: another host's request for the same run may be this late, as during a
+   * failover.
+   */
   private static final Duration LATENESS = Duration.ofSeconds(5);
 
   /**
@@ -39,8 +42,8 @@ final class Turns {
   }
 
   /**
-   * Returns null if another host has the turn. Call this before taking the job's lock, or a host
-   * without the turn could block the host that has it.
+   * Takes the job's turn, or returns null if another host has it. Call this before taking the job's
+   * lock, or a host without the turn could block the host that has it.
    */
   Attempt take(LockConfiguration job, Duration minHold) throws InterruptedException {
     var time = Collections.min(List.of(LATENESS, job.getLockAtMostFor()));
@@ -59,7 +62,10 @@ final class Turns {
     }
   }
 
-  /** A held turn, which is released when no attempt or recent run uses it. */
+  /**
+   * The lock that reserves a job for this host. It is released when no attempt or recent run uses
+   * it.
+   */
   private static final class Turn {
     private final Key key;
     private final Held lock;
@@ -85,8 +91,8 @@ final class Turns {
     }
 
     /**
-     * Keeps the turn for this long, or after a close for half the interval between the last two
-     * runs.
+     * Keeps the turn for this long. A close turns it into a cooldown of half the interval between
+     * the last two runs.
      */
     void keepFor(Duration time) {
       synchronized (HELD) {
@@ -104,7 +110,10 @@ final class Turns {
     }
   }
 
-  /** One attempt to take a job's lock. The turn is null if the minimum hold is long enough. */
+  /**
+   * One attempt to take a job's lock. {@code turn} is null if the job's minimum hold keeps late
+   * hosts out.
+   */
   static final class Attempt implements AutoCloseable {
     private final Turn turn;
     private final Duration time;

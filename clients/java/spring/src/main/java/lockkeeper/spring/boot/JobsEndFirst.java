@@ -9,18 +9,19 @@ import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 
 /**
- * Waits for running jobs before Spring destroys any bean, such as their pool. The timeout starts
- * with the shutdown, so Spring's own wait for a scheduler counts towards it.
+ * Waits for running jobs before Spring destroys any bean, such as their connection pool. The
+ * timeout starts with the shutdown, so Spring's own wait for a scheduler counts towards it.
  */
 final class JobsEndFirst implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
-  /** Spring's executors and schedulers stop in the phase before this one. */
+  /** The phase that stops right after Spring's executors and schedulers. */
   private static final int PHASE = Integer.MAX_VALUE / 2 - 1;
 
   private final ConfigurableApplicationContext context;
   private volatile boolean isRunning;
 
   /**
-   * The providers to close. Empty until the context closes, because a stopped context may restart.
+   * The providers to close. Empty until the context closes, because a mere stop may be followed by
+   * a restart.
    */
   private volatile List<KeeperLockProvider> closing = List.of();
 

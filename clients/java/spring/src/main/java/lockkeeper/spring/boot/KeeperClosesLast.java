@@ -7,7 +7,10 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.util.StringUtils;
 
-/** Makes executors and schedulers depend on the keeper, so that Spring ends their tasks first. */
+/**
+ * Makes executors and schedulers depend on the keeper, so that Spring ends their tasks before
+ * closing it.
+ */
 final class KeeperClosesLast implements BeanFactoryPostProcessor {
   @Override
   public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {

@@ -67,7 +67,10 @@ final class Columns {
     isWrittenWhole = tables.size() <= 1 && findAnnotation(type, DynamicUpdate.class) == null;
   }
 
-  /** False if the entity is never refreshed, or this transaction has written its whole row. */
+  /**
+   * False if the entity needs no refresh: its class is skipped, or this transaction has written its
+   * whole row.
+   */
   boolean mayBeOld(EntityEntry entry) {
     return !isLeftAlone && !(isWrittenWhole && entry.getLockMode() == LockMode.WRITE);
   }
@@ -91,7 +94,10 @@ final class Columns {
     return found;
   }
 
-  /** Selects nothing for a collection, a formula, a large object, or the key of another table. */
+  /**
+   * Adds the attribute to the query, except for collections, formulas, large objects and keys of
+   * other tables.
+   */
   private List<Part> select(String path, AttributeMapping mapping, Type type) {
     if (mapping instanceof EmbeddableValuedModelPart embedded
         && type instanceof ComponentType component) {
@@ -100,7 +106,8 @@ final class Columns {
       if (!hasSubclasses)
         return partsOf(path + ".", embedded.getEmbeddableTypeDescriptor(), component.getSubtypes());
     } else if (type instanceof ManyToOneType reference) {
-      // A restriction may hide the target, so also select whether the foreign key is null.
+      // An SQL restriction may hide the referenced row, so also select whether the foreign key is
+      // null.
       var alias = "r" + selected.size();
       var target = reference.getAssociatedEntityName();
       joins.append(" left join %s %s on %s = e.%s".formatted(target, alias, alias, path));

@@ -33,7 +33,10 @@ final class Database {
         && Entities.anyConnection(Database::mayHaveSnapshot);
   }
 
-  /** Detects a failed transaction, whose commit PostgreSQL silently turns into a rollback. */
+  /**
+   * Returns true if a statement has failed in a transaction, whose commit PostgreSQL then turns
+   * into a rollback.
+   */
   static boolean anyHasFailed() {
     return ManagedConnections.bound().stream().anyMatch(Database::hasFailed);
   }
@@ -48,8 +51,8 @@ final class Database {
   }
 
   /**
-   * Returns true if the next query would begin a transaction that needs a commit or a rollback.
-   * Returns false when in doubt, because an open transaction may have the program's writes.
+   * Returns true if the next query would begin a transaction. Returns false when in doubt, because
+   * the caller would roll back the program's writes.
    */
   static boolean wouldBegin(Connection connection) throws SQLException {
     if (connection.getAutoCommit()) return false;
@@ -72,8 +75,8 @@ final class Database {
   }
 
   /**
-   * Returns a function that says whether others may have been waiting for rows of this thread since
-   * its last call.
+   * Returns a check of whether another transaction may have been waiting for this thread's rows
+   * since the last check.
    */
   static BooleanSupplier watchRows(List<ConnectionHolder> connections) {
     var databases = connections.stream().map(each -> new Database(each.getConnection())).toList();
@@ -89,7 +92,8 @@ final class Database {
       if (POSTGRES.equals(product)) return database.mayHaveSnapshotInPostgres();
       return database.usesSnapshot() && !(MYSQL.contains(product) && database.isIdleInMysql());
     } catch (SQLException failed) {
-      // A failed transaction may continue from a savepoint, so use the level that Spring knows.
+      // A failed transaction cannot be queried but may resume from a savepoint, so ask Spring for
+      // its level.
       var level = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
       return level != null && level > Connection.TRANSACTION_READ_COMMITTED;
     }
@@ -111,7 +115,8 @@ final class Database {
     // Verify that hasBegun works here: after the SHOW, it must return true.
     if (!seemsIdle || !hasBegun(connection, false)) return true;
     try {
-      // End the transaction that the SHOW began, or the next lock would take it for a snapshot.
+      // End the transaction that the SHOW began, or the next lock would assume that it has a
+      // snapshot.
       connection.rollback();
     } catch (SQLException ofJta) {
       // JTA forbids the rollback, so the next lock will be refused.
@@ -128,8 +133,8 @@ final class Database {
   }
 
   /**
-   * Probes with SET TRANSACTION, which MySQL refuses harmlessly once a table has been used. A proxy
-   * may answer by itself, so the probe is repeated as a prepared statement.
+   * Runs SET TRANSACTION, which MySQL refuses once the transaction has used a table. A proxy may
+   * answer that itself, so it is also run as a prepared statement.
    */
   private boolean isIdleInMysql() {
     try {
@@ -149,7 +154,7 @@ final class Database {
   private boolean mayBlockOthers() {
     try {
       var product = connection.getMetaData().getDatabaseProductName();
-      // MySQL times out row waits by itself.
+      // MySQL ends such a deadlock with its own timeout. For other databases, assume the worst.
       if (!POSTGRES.equals(product)) return !MYSQL.contains(product);
       if (!Connections.hasBegun(connection) && usesSnapshot()) return false;
       var earlier = waiters;

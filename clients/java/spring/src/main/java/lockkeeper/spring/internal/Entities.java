@@ -40,8 +40,8 @@ final class Entities {
   }
 
   /**
-   * Before a release, refreshes the changed entities of contexts that are never flushed. Such a
-   * context does not notice when they are saved, and would see the next holder's changes as a
+   * Before a release, refreshes the changed entities of contexts that are never flushed. Other
+   * sessions save those entities, so without this the next holder's changes would look like a
    * conflict.
    */
   static void refreshSaved() {
@@ -55,7 +55,7 @@ final class Entities {
     }
   }
 
-  /** A closed or stateless context counts as being in a transaction. */
+  /** Returns true if the context has joined a transaction, or is closed or stateless. */
   static boolean isInTransaction(EntityManagerHolder context) {
     try {
       return context.getEntityManager().isJoinedToTransaction();
@@ -109,7 +109,7 @@ final class Entities {
     return contexts;
   }
 
-  /** Returns null if there is no session of Hibernate that can run a query now. */
+  /** Returns the context's Hibernate session if it can run a query now, or else null. */
   private static SessionImplementor sessionOf(EntityManagerHolder context) {
     var session = anySessionOf(context);
     if (session == null) return null;

@@ -15,9 +15,9 @@ public final class ManagedConnections {
   private ManagedConnections() {}
 
   /**
-   * Returns the connection of a managed transaction on this data source. A connection marked as
-   * synchronized may instead come from a {@code JdbcTemplate}, so the JDBC manager is asked about
-   * those.
+   * Returns the connection of a managed transaction on this data source. A {@code JdbcTemplate}
+   * also binds connections, marked as synchronized, so those count only if a transaction is active
+   * on them.
    */
   public static Optional<ConnectionHolder> of(DataSource source) {
     if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder

@@ -42,7 +42,7 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   private InterruptedException interrupt;
 
   /**
-   * The thread to interrupt again at the end, because a commit error replaced its
+   * The thread to interrupt again when the transaction ends, because a commit error replaced its
    * InterruptedException.
    */
   private Thread interrupted;
@@ -66,8 +66,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
     var current = currentWriting();
     if (current != null) all.add(current);
     var bound = boundResources();
-    // A hidden transaction whose resources are still bound has another manager, and still gets
-    // writes.
+    // An outer transaction whose resources are still bound belongs to another manager, and still
+    // receives writes.
     for (var each = INNERMOST_HIDDEN.get(); each != null; each = each.outer) {
       if (bound.removeAll(each.resources) && each.mayWrite) all.add(each);
     }
@@ -169,7 +169,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   }
 
   /**
-   * Notes which results a rollback to this savepoint undoes. Spring calls this from version 6.2.
+   * Notes which results of once a rollback to this savepoint undoes. Only Spring 6.2 and later call
+   * this.
    */
   @Override
   public void savepoint(Object savepoint) {
@@ -194,7 +195,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   }
 
   /**
-   * Checks for a failed statement that the program has caught, possibly in its own beforeCommit.
+   * Checks whether a statement has failed. This runs late, to include the program's own
+   * beforeCommit callbacks.
    */
   @Override
   public void beforeCompletion() {
@@ -202,8 +204,8 @@ public final class OpenTransaction implements TransactionSynchronization, HoldOb
   }
 
   /**
-   * Releases early, but only if Spring's own manager committed a connection. Spring also calls this
-   * when it leaves a JTA transaction that it merely joined.
+   * Releases before the application's own afterCommit runs. With JTA the commit may still be
+   * pending, so this requires a connection that Spring manages.
    */
   @Override
   public void afterCommit() {

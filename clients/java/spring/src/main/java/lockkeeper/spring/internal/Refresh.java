@@ -64,7 +64,7 @@ final class Refresh {
     for (var each : session.getPersistenceContext().reentrantSafeEntityEntries()) {
       var entity = each.getKey();
       var entry = each.getValue();
-      // This also skips read-only entities, because Hibernate keeps no loaded values for them.
+      // The status check also skips read-only entities, for which Hibernate keeps no loaded values.
       if (entry.getStatus() != Status.MANAGED
           || !entry.isExistsInDatabase()
           || !Hibernate.isInitialized(entity)) continue;
@@ -80,11 +80,10 @@ final class Refresh {
     }
   }
 
-  /** Refreshes the entities, and returns a conflict if that fails. */
   Optional<Conflict> run() {
     if (entries.isEmpty()) return Optional.empty();
-    // If the query begins a transaction, roll it back below, or its snapshot would outlast the
-    // lock.
+    // If the query begins a transaction, roll it back below, or later reads would see its old
+    // snapshot.
     boolean beginsTransaction =
         !session.isTransactionInProgress() && session.doReturningWork(Database::wouldBegin);
     try {
@@ -101,9 +100,9 @@ final class Refresh {
   }
 
   /**
-   * Calls {@code @PostLoad} again to detect derived fields that the refresh has made stale. A
-   * second call may also decode a field twice or undo the program's changes. So any change that it
-   * makes is reverted and reported as a conflict.
+   * Calls {@code @PostLoad} again, to detect derived fields that the refresh has made stale. Any
+   * change that it makes is reverted and reported as a conflict, because a second call may be
+   * unsafe, as when it decodes a field.
    */
   private Optional<Conflict> repeatPostLoad() {
     if (changed.isEmpty()) return Optional.empty();
@@ -123,8 +122,8 @@ final class Refresh {
   }
 
   private static Conflict ofPostLoad(String effect, RuntimeException cause) {
-    // The message blames no holder, because a trigger or the program's SQL may have written the
-    // row.
+    // The message does not blame another holder, because a trigger or the program's SQL may have
+    // written the row.
     var reason = "a row is newer than its entity, and a new call of @PostLoad ";
     return new Conflict(reason + effect, cause);
   }
@@ -243,7 +242,8 @@ final class Refresh {
   }
 
   /**
-   * Returns an embeddable with these values, or null if all are null, which Hibernate stores alike.
+   * Returns an embeddable with these values. If all are null, returns null, as Hibernate would load
+   * it.
    */
   private Object copy(Part part, Object original, Object[] values) {
     if (areNull(values)) return null;

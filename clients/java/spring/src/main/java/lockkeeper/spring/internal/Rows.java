@@ -65,7 +65,8 @@ final class Rows implements AutoCloseable {
       found.put(original.generateEntityKey(row[0], columns.persister), row);
     for (var entry : batch) rows.compute(entry, (_, _) -> found.remove(entry.getEntityKey()));
     if (found.isEmpty()) return;
-    // The database spelled an id differently, as when it ignores case, so read the rest one by one.
+    // The database returned an id in another spelling, such as another case, so read the unmatched
+    // entities one by one.
     for (var entry : batch) {
       if (batch.size() == 1) rows.put(entry, found.values().iterator().next());
       else if (!rows.containsKey(entry)) read(columns, List.of(entry), rows);
@@ -128,7 +129,10 @@ final class Rows implements AutoCloseable {
     }
   }
 
-  /** A visible row whose writer is still in progress was written by this transaction. */
+  /**
+   * Builds a query for the row if its writer is still in progress. Only this transaction's own such
+   * rows are visible.
+   */
   private static String ownRowOf(String table, String key) {
     return """
         select from %s, txid_current_if_assigned() as lockkeeper_own,

@@ -47,7 +47,8 @@ final class SavedFields {
   private final Set<Object> columnValues = Collections.newSetFromMap(new IdentityHashMap<>());
 
   /**
-   * The dirty fields of each enhanced entity, saved because restoring a field marks it as dirty.
+   * The dirty fields of each entity that tracks them itself, saved because restoring a field marks
+   * it as dirty.
    */
   private final IdentityHashMap<SelfDirtinessTracker, String[]> dirty = new IdentityHashMap<>();
 
@@ -92,7 +93,7 @@ final class SavedFields {
     try {
       each.write.accept(each.value);
     } catch (UnsupportedOperationException isView) {
-      // An unmodifiable view follows the collection behind it.
+      // An unmodifiable view shows the collection behind it, and needs no restoring.
     }
   }
 
@@ -179,7 +180,6 @@ final class SavedFields {
     if (date.getTime() != ms) date.setTime(ms);
   }
 
-  /** Returns the accessible instance fields, except those added by Hibernate's enhancer. */
   private static List<Field> fieldsOf(Object owner) {
     List<Field> fields = new ArrayList<>();
     ReflectionUtils.doWithFields(

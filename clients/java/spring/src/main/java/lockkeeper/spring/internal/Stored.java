@@ -40,8 +40,8 @@ record Stored(SessionImplementor session, Rows rows, Part part, Object[] row) {
   }
 
   /**
-   * Returns the stored value. An eager reference is loaded in full, because a proxy's fields are
-   * empty.
+   * Returns the stored value. An eager reference is loaded in full, because a Hibernate proxy has
+   * empty fields.
    */
   Object value() {
     var stored = row[part.slot()];

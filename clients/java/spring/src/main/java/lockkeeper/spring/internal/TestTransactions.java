@@ -7,7 +7,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Marks the transaction that Spring wraps around a test as one that keeps no locks. This listener
- * has no order, so it runs after that transaction begins.
+ * is unordered, so it runs after the one that begins that transaction.
  */
 public final class TestTransactions implements TestExecutionListener {
   @Override

@@ -17,8 +17,9 @@ import org.springframework.transaction.support.ResourceHolderSupport;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Represents outer transactions whose manager {@link WatchedManagers} does not know. Spring accepts
- * no callback for them from an inner one, so a thread polls their resources until they end.
+ * Represents outer transactions whose manager {@link WatchedManagers} does not know. No callback
+ * can be added to them during an inner transaction, so a thread polls their resources until they
+ * end.
  */
 final class UnwatchedTransactions implements HoldObserver.Transaction {
   private static final long POLL_NS = 10_000_000;
@@ -34,8 +35,8 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   /**
-   * Returns the unwatched transactions, if there are more resources than the current transaction
-   * explains. First releases the locks of ended transactions, so that they do not count as kept.
+   * Returns the unwatched outer transactions, which show as bound resources beyond the current
+   * transaction's. First releases the locks of those that have ended.
    */
   static List<UnwatchedTransactions> among(List<ResourceHolderSupport> bound) {
     var known = OF_THREAD.get();
@@ -54,7 +55,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   /**
-   * Remembers an ended transaction's connection, which stays marked during callbacks that may take
+   * Remembers an ended transaction's connection, which still looks active to callbacks that take
    * locks. Does nothing if several resources are bound, because the right one is unknown.
    */
   static void onEnded(List<ResourceHolderSupport> bound) {
@@ -75,7 +76,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
         && Entities.hasOwnTransaction(context);
   }
 
-  /** Ignores the check, because there is no callback before such a commit. */
+  /** Ignores {@code check}, because nothing calls this class before the commit. */
   @Override
   public synchronized void keep(Runnable check, Runnable release) {
     if (releases.isEmpty()) Thread.ofVirtual().name("lockkeeper-transaction").start(this::watch);
@@ -97,7 +98,7 @@ final class UnwatchedTransactions implements HoldObserver.Transaction {
   }
 
   private synchronized boolean releaseIfEnded() {
-    // Another thread writes the resources' marks, which are not volatile.
+    // The transaction's thread clears the flags that are read below, and they are not volatile.
     VarHandle.acquireFence();
     if (resources.stream().anyMatch(ResourceHolderSupport::isSynchronizedWithTransaction))
       return false;

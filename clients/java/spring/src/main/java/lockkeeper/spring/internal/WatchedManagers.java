@@ -6,7 +6,10 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 
-/** Tracks each transaction from its start, because Spring hides it during an inner one. */
+/**
+ * Registers an {@link OpenTransaction} as each transaction begins, because Spring does not allow
+ * that during an inner one.
+ */
 public final class WatchedManagers implements BeanPostProcessor {
   @Override
   public Object postProcessBeforeInitialization(Object bean, String name) {
