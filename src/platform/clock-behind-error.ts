@@ -1,4 +1,7 @@
-/** The clock is too far behind to supply a cluster's first fencing token, so tokens could be issued twice. */
+/**
+ * The clock is too far behind. A new cluster takes its first fencing token from the clock, so it could repeat
+ * earlier tokens.
+ */
 export class ClockBehindError extends Error {
   override readonly name = 'ClockBehindError'
 

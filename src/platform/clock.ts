@@ -23,7 +23,7 @@ export function setImmediate(action: () => void): void {
 export interface Clock {
   /** Returns monotonic milliseconds since an arbitrary origin, possibly fractional. */
   nowMs(): number
-  /** The origin of `nowMs` on the scale of `hostMs`; 0 by default. */
+  /** The `hostMs` time at which `nowMs` was 0. The default is 0. */
   readonly originMs?: number
   /**
    * Runs `action` once, no earlier than `delayMs` from now. A background timer does not keep the process
@@ -31,8 +31,8 @@ export interface Clock {
    */
   after(delayMs: number, action: () => void, isInBackground?: boolean): Timer
   /**
-   * Runs `action` at the end of this turn of the event loop, after pending input has been read. Actions that
-   * it adds run without any I/O in between, so use `after` to split up long work.
+   * Runs `action` at the end of this turn of the event loop, after pending input has been read. Nested calls
+   * of `soon` run with no I/O in between, so use `after` to split up long work.
    */
   soon(action: () => void): void
 }
@@ -58,8 +58,8 @@ export const systemClock: Clock = {
   },
 
   /**
-   * Runs `action` in the check phase, after the sockets have been polled. Actions added meanwhile run in the
-   * same phase, so a request gets from its client's socket to the peers' sockets in one turn.
+   * Runs `action` in the event loop's check phase, after the sockets have been polled. Nested calls run in
+   * the same phase, so a request is read and sent on to the peers in one turn of the loop.
    */
   soon(action) {
     if (due.length === 0) setImmediate(runDue)

@@ -1,5 +1,4 @@
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** The maximum duration of a CPU profile. */
 export const PROFILE_MS_MAX = 60_000

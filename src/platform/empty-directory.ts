@@ -1,6 +1,6 @@
 /**
- * Returns advice for a node that waits with an empty data directory. Creating a cluster comes last, and is
- * never suggested if one exists, because two clusters would grant the same locks.
+ * Returns advice for a node that waits with an empty data directory. Creating a cluster is suggested last,
+ * and never if one is known to exist, because two clusters would grant the same locks.
  */
 export function remediesForEmpty(clusterExists: boolean): string[] {
   const mount = 'If the data still exists, mount its volume, or start the nodes that have it.'

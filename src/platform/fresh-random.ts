@@ -4,8 +4,8 @@ import { closeSync, openSync, readSync } from 'node:fs'
 const BYTES = 16
 
 /**
- * The unused numbers from the last digest. They are dropped on the next tick, so that a memory image of an
- * idle process contains none.
+ * The unused numbers from the last `draw`. They are dropped on the next tick, so that processes restored from
+ * one memory image do not share them.
  */
 let unused: number[] = []
 
@@ -35,7 +35,8 @@ function draw(): number[] {
 /** Reads /dev/urandom. Returns zeros if that is unavailable. */
 function fromKernel(): Uint8Array {
   const bytes = new Uint8Array(BYTES)
-  // Deno would prompt for permission, and on Windows the path could be an ordinary file.
+  // Skip the device on Deno, which would prompt for permission, and on Windows, where the path could be an
+  // ordinary file.
   if ('deno' in process.versions || process.platform === 'win32') return bytes
   try {
     const device = openSync('/dev/urandom', 'r')

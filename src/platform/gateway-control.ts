@@ -1,6 +1,6 @@
 /**
- * The control messages between the core of a node and its gateway. They travel as JSON, outside of the credit
- * window.
+ * The control messages between the core of a node and its gateway. They travel as JSON, and are exempt from
+ * flow control.
  */
 import type { NodeConfig } from './config/config.js'
 import type { ConnectionFigures } from './net/listener.js'
@@ -8,8 +8,8 @@ import type { ConnectionFigures } from './net/listener.js'
 /** The gateway reports this often, and the core replies to each report. */
 export const REPORT_MS = 500
 /**
- * Each process considers the other hung after this many silent intervals. Counting intervals instead of time
- * avoids a false alarm after both were frozen.
+ * The gateway and the core each consider the other hung after this many `REPORT_MS` intervals without a
+ * message. Counting intervals, not elapsed time, avoids a false alarm after both were frozen.
  */
 export const SILENT_REPORTS_MAX = 6
 
@@ -19,13 +19,13 @@ export interface GatewaySetup {
   readonly version: string
   /** The core restarts a gateway whose resident memory exceeds this. */
   readonly memoryBytesMax: number
-  /** The data directory. A gateway process closes the descriptors in it that it inherited from the core. */
+  /** The data directory. A gateway process closes any files in it that it inherited open from the core. */
   readonly inheritedDirectory?: string
 }
 
 /** The state that the core wants the gateway to be in. A restarted gateway needs only the latest message. */
 export interface WantedState {
-  /** This number increases with each change that the core waits for. */
+  /** This number increases with each change for which the core awaits an `applied` message. */
   readonly sequence: number
   /** The setup is sent only in the first message. */
   readonly setup?: GatewaySetup

@@ -10,7 +10,6 @@ const INCARNATIONS = 65
 const MEMBER_NAME = /^([1-9]\d{0,2})#([1-9]\d?)$/
 const MEMBER_ID = /^[1-9]\d{0,4}$/
 
-/** Returns the node number of a member id. */
 export function numberOf(member: number): number {
   return member % NUMBERS
 }

@@ -5,7 +5,7 @@ export class OtherFormatError extends DataError {
   override readonly name = 'OtherFormatError'
 }
 
-/** `found` describes the evidence that a later version wrote the data. */
+/** Returns the error for data from a later version. `found` describes the evidence. */
 export function laterFormat(found: string, options?: ErrorOptions): OtherFormatError {
   return new OtherFormatError(
     `the data was written by a later version of Lockkeeper, and is not damaged (${found}): use that version or a newer one`,

@@ -16,8 +16,8 @@ export interface QueuedWork {
 }
 
 /**
- * An owner of work that shares a time slice with its user's other connections. All other kinds of owner
- * together count as one user.
+ * A connection as an owner of queued work. The connections of one user share one fair share of the time.
+ * Owners of any other type together count as one user.
  */
 export class UserConnection {
   /** Identifies the user. It may change while the connection is open. */
@@ -42,8 +42,8 @@ interface OwnerWork {
 
 export const TURN_BUDGET_MS = 4
 /**
- * Steps are also limited by count, because the time budget does not cover the promise callbacks that steps
- * trigger (about 40 µs per reply).
+ * The most steps per turn of the event loop. The time budget alone would miss the promise callbacks that
+ * steps trigger (about 40 µs per reply).
  */
 const STEPS_PER_TURN_MAX = 256
 const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
@@ -61,7 +61,7 @@ export class WorkQueue {
   #isScheduled = false
   #isPaused = false
 
-  /** Each turn does at least one step, even if `budgetMs` is 0. */
+  /** Each turn of the event loop runs at least one step, even if `budgetMs` is 0. */
   constructor(clock: TurnClock, budgetMs = TURN_BUDGET_MS) {
     this.#clock = clock
     this.#budgetMs = budgetMs

@@ -1,4 +1,3 @@
-/** Maps the verbs in a policy file to their protobuf values. */
 import { AccessVerb } from './lockkeeper/v1/lockkeeper.js'
 
 export const ACCESS_VERBS = {

@@ -2,7 +2,7 @@ import { ABSENT, type ReadKeysRequest, type SwapRequest } from './key-calls.js'
 import type { LinkedMethod } from './link.js'
 import { type CallPurpose, OPERATIONS } from './operations.js'
 
-/** If `purpose` is a function, it returns true for a request whose `CallPurpose` is 'keeps'. */
+/** A method's purpose, or a function that returns true if a request's purpose is 'keeps'. */
 type PurposeRow = { readonly purpose: CallPurpose | ((request: never) => boolean) }
 
 const KEEPS: PurposeRow = { purpose: 'keeps' }
@@ -84,7 +84,7 @@ function writesOnlyExistingKeys({ keys }: SwapRequest): boolean {
 }
 
 function isReadOfHolder({ keys, queues, isConfirmed, isOfHolder = false }: ReadKeysRequest): boolean {
-  // An empty read checks a new connection's credential. It is spared because the client may have connected to
-  // release a key.
+  // An empty read checks a new connection's credential. Load shedding spares it, because the client may have
+  // connected to release a key.
   return !isConfirmed || isOfHolder || keys.length + queues.length === 0
 }

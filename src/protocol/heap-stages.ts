@@ -9,10 +9,13 @@ const BYTES_PER_MIB = 1024 * 1024
 export const IDLE_HEAP_BYTES = 32 * BYTES_PER_MIB
 /** Half of the heap is reserved, because a node holds two state machines while it installs a snapshot. */
 export const MEMORY_RESERVE_SHARE = 1 / 2
-/** The margin above the reserve, as a fraction of the reserve. It is kept for sessions with few claims. */
+/**
+ * The size of a margin above the memory reserve, as a fraction of the reserve. Only sessions with few claims
+ * may use the margin.
+ */
 const MARGIN_SHARE = 1 / 8
 export const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
-/** Stored results are not blamed for a shortage if they use less than this share of the heap. */
+/** Low memory causes new results to be refused only if stored results use at least this share of the heap. */
 const RESULTS_SHARE_MIN = 1 / 16
 /**
  * The heap overhead of a stored result, assuming 40 characters in total for its key, fingerprint and user.
@@ -29,8 +32,8 @@ export function largeSessionThreshold(reserveBytes: number): number {
 }
 
 /**
- * Returns the free memory below which new results are refused, if `areResultsSubstantial`. The second margin
- * is left for locks.
+ * Returns the free memory below which new results are refused, if `areResultsSubstantial`. It is one margin
+ * above `largeSessionThreshold`, so that results leave room for locks.
  */
 export function resultThreshold(reserveBytes: number): number {
   return reserveBytes + 2 * marginOf(reserveBytes)
@@ -50,8 +53,8 @@ export function roomForResults(reserveBytes: number): number {
 }
 
 /**
- * Returns how many schedules fit next to the results. Each counts at full size, because its history grows
- * without any request.
+ * Returns how many schedules fit next to the stored results. Each counts with a full history, because that
+ * grows without any request that could be refused.
  */
 export function roomForSchedules(reserveBytes: number, resultHeapBytes: number): number {
   return Math.max(

@@ -122,9 +122,12 @@ export interface QueueState {
    * the holder, so they must be shown a synthetic older key, the gate.
    */
   readonly hasGate: boolean
-  /** The first holder's data if `hasGate` is set. Otherwise, or without a holder, it is empty. */
+  /** The data of the name's first holder if `hasGate` is set and there is a holder. Otherwise it is empty. */
   readonly holderData: Buffer
-  /** True if the prefix also covers a visible leased key that is not one of this name's queue keys. */
+  /**
+   * True if the prefix that `prefixEnd` selects also covers a leased key that the caller may see, other than
+   * this name's queue keys.
+   */
   readonly hasOthers: boolean
 }
 
@@ -143,11 +146,11 @@ export interface KeysQuery {
 }
 
 export interface WatchKeysRequest extends KeysQuery {
-  /** The watch ends with `NO_LEADER` when this node gives up waiting for a leader. */
+  /** If true, the watch ends with `NO_LEADER` when this node gives up waiting for a leader. */
   readonly needsLeader?: boolean
   /**
-   * If this is above 0, the first response may show any state from this revision on, which can save a round
-   * of heartbeats.
+   * If this is above 0, the first response may show any state from this revision on, which can save the round
+   * trip of a linearizable read.
    */
   readonly fromRevision?: number
 }
@@ -155,8 +158,8 @@ export interface WatchKeysRequest extends KeysQuery {
 export interface ReadKeysRequest extends KeysQuery {
   /**
    * If true, the read is linearizable. If false, it returns this node's possibly stale state at once, and is
-   * exempt from the user's rate limit. Use such a read only as the guess for a swap, and never show it to a
-   * client.
+   * exempt from the user's rate limit. Use an unconfirmed read only as the guess for a swap, and never show
+   * it to a client.
    */
   readonly isConfirmed: boolean
   /** True if the caller owns one of the keys, which lets the read pass under overload. */
@@ -236,8 +239,8 @@ export interface TimedWrite {
 }
 
 /**
- * Performs all writes or none, at most once. A swap that creates no key counts as a renewal or release, so it
- * is exempt from rate limits and shortages. See `wasNotDone` for its failures.
+ * Performs all writes or none, at most once. A swap that writes only existing keys counts as a renewal or
+ * release, so it is exempt from rate limits and resource shortages. See `wasNotDone` for its failures.
  */
 export interface SwapRequest extends TimedWrite {
   /** Each key may appear only once. A name with a put may have no other write. */
@@ -247,7 +250,7 @@ export interface SwapRequest extends TimedWrite {
    * client.
    */
   readonly label: string
-  /** How many requests count toward the user's rate; 1 by default. */
+  /** How many client requests this swap combines, for the user's rate limit; 1 by default. */
   readonly requests?: number
   /**
    * True if the adapter has not read the keys. If this node's state or policy would reject the swap, the
@@ -402,9 +405,9 @@ export const KEY_CALLS = {
   watchFreed: keyCall<WatchFreedRequest, FreedNames, true>('WatchFreed', true),
   grantLease: keyCall<GrantLeaseRequest, LeaseResponse, false>('GrantLease', false),
   /**
-   * Renews a lease, but never revives an ended one. Renewal also fails once the lease has lost a key by
-   * force, or a waiting key for lack of permission, because its client watches only the lease. Its other keys
-   * stay until it expires.
+   * Renews a lease, but never revives an ended one. Renewal also fails once one of the lease's keys was
+   * removed by force, or stopped waiting for lack of permission: the client watches only the lease, and would
+   * not notice otherwise. The other keys stay until the lease expires.
    */
   renewLease: keyCall<LeaseRequest, LeaseResponse, false>('RenewLease', false),
   /** This read is linearizable. */

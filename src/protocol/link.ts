@@ -25,8 +25,8 @@ export const LINK_FRAME_BYTES_MAX = 64 * 1024 * 1024
 const WEIGHT_BYTES = 4
 
 /**
- * Returns the number of a connection's credit account for one purpose. `charge` and `credit` frames carry it
- * instead of a call number.
+ * Returns the number of a connection's flow control account for one purpose. `charge` and `credit` frames
+ * carry it instead of a call number.
  */
 export function accountOf(connection: number, purpose: CallPurpose): number {
   return 2 * connection + Number(purpose === 'keeps')

@@ -16,7 +16,6 @@ export type StreamingMethod = MethodsThat<true>
 /** The calls that a node forwards to the leader. */
 export type LeaderMethod =
   `${'add' | 'update' | 'promote' | 'remove'}Member` | 'listMembers' | 'transferLeadership'
-/** Any method except `Attach`. */
 export type AnyMethod = UnaryMethod | StreamingMethod
 export type RequestTo<M extends keyof ServiceMethods> = Parameters<ServiceMethods[M]['requestSerialize']>[0]
 export type ResponseOf<M extends keyof ServiceMethods> = ReturnType<ServiceMethods[M]['responseDeserialize']>

@@ -12,16 +12,17 @@ export const NODE_LIMITS = {
   /** A request's weight is its encoded length plus this overhead. */
   requestOverheadBytes: 512,
   /**
-   * Limits the weight of requests that the core has neither answered nor queued. That allows one connection
-   * 3,800 small acquires, or 2,000 connections four each. `keeps` is reserved for renewals and releases.
+   * Limits the total weight of requests that the core has neither answered nor queued. `takes` fits 3,800
+   * small acquires from one connection, or four each from 2,000. `keeps` is reserved for renewals and
+   * releases.
    */
   credit: {
     takes: { totalBytes: 4 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 2 * MIB },
     keeps: { totalBytes: 2 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 1 * MIB },
   },
   /**
-   * A connection with a full backlog is paused once it has sent this much more that cannot be refused (about
-   * 500 small frames).
+   * A connection with a full backlog of requests is paused once it has sent this many more bytes that cannot
+   * be refused, such as renewals.
    */
   unrefusedBytesMax: 256 * KIB,
 
@@ -34,16 +35,19 @@ export const NODE_LIMITS = {
   /** Renewals and releases may exceed the per-connection limit by this many calls. */
   spareCalls: 32,
   /**
-   * How many calls of each protocol fill one turn of the gateway's event loop. gRPC and etcd calls are the
-   * slowest, at up to 1 ms before V8 has optimized the code.
+   * How many calls of each protocol the gateway starts per turn of its event loop. gRPC and etcd calls are
+   * the slowest, at up to 1 ms before V8 has optimized the code.
    */
   callsPerTurn: { grpc: 16, json: 64, native: 64, redis: 64 },
   /**
-   * The fractions of the gateway's `callsMax` at which calls get `BUSY`. `many` applies to connections with
-   * at least `fewCalls` calls, and `few` to the rest.
+   * The fractions of the gateway's `callsMax` at which calls of each `CallPurpose` get `BUSY`. `many` applies
+   * to connections with at least `fewCalls` calls in progress, and `few` to the rest.
    */
   callParts: { fewCalls: 16, takes: { many: 3 / 4, few: 1 }, keeps: { many: 9 / 8, few: 5 / 4 } },
-  /** A full gateway still accepts this fraction of `callsMax` as extra streams for renewing etcd leases. */
+  /**
+   * A gateway at its call limit still accepts this fraction of `callsMax` as extra streams for renewing etcd
+   * leases.
+   */
   spareStreamsPart: 1 / 8,
   /**
    * The fraction of the admin port's connections that may have a waiting call. The rest is kept for renewals,
@@ -103,8 +107,8 @@ export function gatewayLimitsOf(ceilingBytes: number) {
     silentMsMax: 10_000,
     idleMsMax: 30_000,
   }
-  // The backlog consists of the requests that wait for credit or are using it. 7 MiB holds one session's
-  // maximum of 65,536 acquires.
+  // Limits the backlog: the requests that the core has neither answered nor queued, including those not yet
+  // sent to it. 7 MiB holds one session's maximum of 65,536 acquires.
   const backlog = { totalBytes: (bufferedBytesMax * 2) / 3, shareBytesMin: 4 * KIB, shareBytesMax: 7 * MIB }
   const bytesForCalls = ceilingBytes - IDLE_BYTES - clients.bufferedBytesMax - admin.bufferedBytesMax
   const bytesPerCall = CALL_BYTES * (callParts.keeps.few + spareStreamsPart)
@@ -141,7 +145,7 @@ export function connectionsMaxOf(ceilingBytes: number, hasTls: boolean): number 
 
 /** The settings with which `ConnectionMemory` keeps connections from exhausting a gateway's memory. */
 export const CONNECTION_MEMORY = {
-  /** A connection's weight, which is roughly its resident memory with one session. */
+  /** A connection's weight: an estimate of its resident memory with one session. */
   protocolBytes: { native: 16 * KIB, redis: 16 * KIB, grpc: 72 * KIB },
   tlsBytes: 48 * KIB,
   /**
@@ -150,30 +154,30 @@ export const CONNECTION_MEMORY = {
    */
   fullPart: 29 / 32,
   /**
-   * On a full gateway, one address may keep this fraction of the total connection weight. It exceeds one
-   * half, so that two addresses never keep evicting each other.
+   * When memory is full, a client address with more than this fraction of the total connection weight must
+   * make room for others. It exceeds one half, so that two addresses never keep evicting each other.
    */
   addressPart: 0.55,
   /**
-   * On a full gateway, other addresses may add this weight (eight gRPC connections with TLS) before the
-   * dominant address loses a connection.
+   * When memory is full, other addresses may add connections of this weight (eight gRPC connections with TLS)
+   * before an address above `addressPart` loses one.
    */
   excessBytesMax: 960 * KIB,
   /**
-   * A full gateway still completes this many TLS handshakes at a time, so that it can tell those clients why
-   * they are refused.
+   * When memory is full, the gateway still runs this many TLS handshakes at a time, so that it can tell those
+   * clients why they are refused.
    */
   spareHandshakes: 16,
   /**
-   * A refused handshake counts toward `spareHandshakes` for this long. Otherwise garbage from retrying
-   * clients would reach the ceiling.
+   * The handshake of a refused client still counts toward `spareHandshakes` for this long, because its memory
+   * is freed late.
    */
   spareMs: 10_000,
 } as const
 
 /**
- * Returns the bounds of the total connection weight that is admitted without checking resident memory. Below
- * `min`, connections cannot be what fills the gateway. Above `max`, every new connection is checked.
+ * Returns the range of the total connection weight that is admitted regardless of resident memory. That
+ * allowance starts at `min`, and follows the peak weight up to `max`.
  */
 export function grantedBytesOf(ceilingBytes: number): { readonly min: number; readonly max: number } {
   return { min: (ceilingBytes - IDLE_BYTES) / 2, max: ceilingBytes * CONNECTION_MEMORY.fullPart - IDLE_BYTES }

@@ -11,9 +11,9 @@ export type OperationRequests = { readonly [O in Operation as O['$case']]: O['va
 export type OperationResponses = { readonly [R in OperationResponse as R['$case']]: R['value'] }
 
 /**
- * A call *keeps* if it renews, extends, releases or cancels, or is a read that a holder needs for that. Every
- * other call *takes*. Load shedding spares calls that keep, because locks expire without renewals, and
- * releases free resources.
+ * A call *keeps* if it renews, releases, cancels or finishes, or is a read that a holder needs for that. So
+ * do health checks and metrics. Other calls *take*. Load shedding spares calls that keep, because locks
+ * expire without renewals, and releases free resources.
  */
 export type CallPurpose = 'keeps' | 'takes'
 
@@ -21,7 +21,6 @@ interface OperationTraits<Request, Response> {
   /** The operation's field number in `NumberedRequest`. */
   readonly field: number
   readonly purpose: CallPurpose
-  /** Counts the names that the request claims. */
   readonly nameCount: (request: Request) => number
   /** Estimates the size of the response's lists and strings. */
   readonly responseBytes: (response: Response) => number
@@ -68,8 +67,8 @@ export const OPERATIONS: {
 }
 
 /**
- * Returns the operation's traits. Call their functions only with this operation's own value, which the cast
- * cannot enforce.
+ * Returns the operation's traits. The types do not check that their functions get a value of this same
+ * operation, so the caller must.
  */
 export function operationTraitsOf({
   $case,

@@ -34,7 +34,6 @@ export class RefusalError extends Error {
     return new RefusalError('BUSY', message, '', 0, true)
   }
 
-  /** Converts a refusal from the state machine. */
   static of({
     code,
     message,
@@ -149,8 +148,8 @@ export function internalRefusal(
 }
 
 /**
- * The `UNAUTHENTICATED` message for a revoked certificate. It must never change, because released nodes
- * recognize an existing cluster by it.
+ * The `UNAUTHENTICATED` message for a revoked certificate. It must never change, because released nodes and
+ * clients match on this text.
  */
 export const CERTIFICATE_REVOKED =
   'this certificate has been revoked, or its node was removed; ask an administrator for a new one'

@@ -1,6 +1,6 @@
 /**
- * A node does not decode a request beyond these limits, and ends the `Attach` stream that carries it. No
- * valid request comes near them.
+ * The limits on one request in an `Attach` stream. Exceeding one ends the stream. `fieldsMax` is also the
+ * default for other calls.
  */
 export const REQUEST_LIMITS = {
   /** The maximum encoded size. It leaves room for the names and data of the largest claim. */
@@ -12,17 +12,22 @@ export const REQUEST_LIMITS = {
   fieldsMax: 512,
 } as const
 
-/** The maximum size of one encoded message. */
 export const MESSAGE_BYTES_MAX = {
   /** The limit for one frame of an `Attach` stream. */
   attach: 4 * 1024 * 1024,
-  /** This is twice what the state machine accepts. */
+  /** The limit for an access policy is twice what the state machine accepts. */
   setAccessPolicy: 384 * 1024,
-  /** This exceeds any valid request, so that a slightly oversized one gets a specific refusal. */
+  /**
+   * The limit for other requests exceeds any valid one, so that a slightly oversized request gets a specific
+   * refusal.
+   */
   other: 96 * 1024,
 } as const
 
 export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
 
-/** Clients look for this text in a refusal. It marks a cluster-wide limit, so reconnecting would not help. */
+/**
+ * The name of the setting that limits sessions cluster-wide. A client that finds it in a refusal knows that
+ * reconnecting would not help.
+ */
 export const SESSION_BUDGET_SETTING = 'clients.renewalsPerSecondMax'

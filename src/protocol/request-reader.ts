@@ -2,7 +2,7 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
 /** Decoding a field calls `uint32` twice: for its tag, and for its length or value. */
 const READS_PER_FIELD = 2
-/** The library's `uint32`. It is an instance property, so `super` cannot reach it. */
+/** The base class's `uint32`. It is an instance property, so `super` cannot reach it. */
 const readUint32 = new BinaryReader(new Uint8Array(0)).uint32
 
 /**
@@ -16,7 +16,7 @@ export class RequestReader extends BinaryReader {
 
   override uint32 = this.#countedUint32
 
-  /** Runs `decode`, which may read `fieldsMax` fields from this reader, those of nested messages included. */
+  /** Runs `decode`, and throws if it reads more than `fieldsMax` fields, including nested ones. */
   limited<Message>(fieldsMax: number, decode: () => Message): Message {
     this.#readsLeft = READS_PER_FIELD * fieldsMax
     const message = decode()

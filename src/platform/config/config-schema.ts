@@ -10,7 +10,6 @@ const expect = (form: string) => ({
     `is ${input === undefined ? 'missing' : input === null ? 'empty' : JSON.stringify(input)}; write ${form}`,
 })
 
-/** A schema for an object that rejects unknown keys. */
 const section = <Shape extends z.ZodRawShape>(shape: Shape, form: string) =>
   z.strictObject(shape, {
     error: (issue) =>
@@ -45,8 +44,8 @@ const isReachable = (text: string): boolean => {
 }
 
 /**
- * True if different machines can each use this address: it is a wildcard or loopback address, and the node's
- * host (`machine`) is not loopback.
+ * True if `address` is a wildcard or loopback address, which each machine has for itself. False if the node's
+ * host (`machine`) is loopback too.
  */
 const isOfMachine = (address: string, machine = ''): boolean => {
   const parsed = parseAddress(address)

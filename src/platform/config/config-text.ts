@@ -4,8 +4,8 @@ import { escapeVariables } from '../input/variables.js'
 import type { ClusterFile } from './config.js'
 
 /**
- * Serializes a configuration, with escapes so that it reads back unchanged. If `id` is given, the other
- * nodes' paths were never expanded, so they are not escaped.
+ * Serializes a configuration, escaping variables so that it reads back unchanged. If `id` is given, the paths
+ * of the other nodes are not escaped, because their variables were never expanded.
  */
 export function configText(
   { yaml: _, ...config }: ClusterFile,

@@ -33,8 +33,8 @@ const READERS: Readonly<Record<string, ValueReader>> = {
   boolean: parseBoolean,
 }
 /**
- * Variables are not expanded in these kinds: a lock name may contain `$`, and each node expands its own paths
- * later.
+ * The kinds of value whose variables are not expanded here: a lock name may contain `$`, and each node
+ * expands its own paths later.
  */
 const UNEXPANDED: readonly unknown[] = ['prefix', 'path']
 

@@ -60,7 +60,6 @@ export interface NodeConfig {
   readonly jwt?: JwtConfig | undefined
   /** Undefined without an audit log. `directory` is this node's own subdirectory, as an absolute path. */
   readonly audit?: AuditConfig | undefined
-  /** Prefixes of names that have metrics of their own. */
   readonly metricsPrefixes: readonly string[]
 }
 
@@ -73,8 +72,8 @@ export function loadNodeConfig(file: string, id: number): NodeConfig {
 }
 
 /**
- * Like `loadNodeConfig`, but also checks the number of nodes, because a new cluster's file must list all
- * members.
+ * Like `loadNodeConfig`, but also requires 1, 3, 5 or 7 nodes, because they become the voters of a new
+ * cluster.
  */
 export function loadFounderConfig(file: string, id: number): NodeConfig {
   const loaded = loadCluster(file)

@@ -52,8 +52,8 @@ export function parseYaml(file: string, text: string): LocatedYaml {
 }
 
 /**
- * Reports one error per line. If any line has a tab or a no-break space, only such lines are reported,
- * because they cause the other errors.
+ * Reports at most one error per line. Misplaced tabs and no-break spaces cause follow-on errors, so if any
+ * line has one, only those lines are reported.
  */
 function syntaxProblems(
   lines: readonly string[],
@@ -74,7 +74,10 @@ function syntaxProblems(
   return spaces.length > 0 ? spaces : problems
 }
 
-/** Throws a `ConfigError` for bad aliases and merge keys, which the parser does not detect earlier. */
+/**
+ * Converts the document to plain values. Throws a `ConfigError` for bad aliases and merge keys, which parsing
+ * does not detect.
+ */
 function toValue(file: string, document: Document): unknown {
   try {
     return document.toJS()

@@ -1,5 +1,5 @@
 /**
- * Reads the fields of a cron expression. The cluster stores expressions, so this grammar may grow, and must
+ * Reads the fields of a cron expression. Stored expressions must stay readable, so this grammar may grow but
  * never shrink.
  */
 import { InputError } from '../input/input-error.js'

@@ -33,7 +33,7 @@ export class CronPattern {
   readonly #weeksByWeekday: readonly ReadonlySet<number>[]
   readonly #needsBothDayFields: boolean
 
-  /** @throws InputError. The caller puts "cron '…'" in front of its message. */
+  /** @throws InputError whose message continues the caller's "cron '…'" */
   constructor(fiveOrSixFields: readonly string[]) {
     const fields = fiveOrSixFields.map((field) => field.toUpperCase().replaceAll('?', '*'))
     const [second, minute, hour, day, month, weekday] = (
@@ -69,7 +69,7 @@ export class CronPattern {
     return Number.POSITIVE_INFINITY
   }
 
-  /** `length` is the number of days in the month. */
+  /** True if the day fields match this day. `length` is the number of days in the month. */
   matchesDay(day: number, weekday: number, length: number): boolean {
     const { days } = this.#daysOfMonth
     const weeks = this.#weeksByWeekday[weekday]!
@@ -80,8 +80,8 @@ export class CronPattern {
   }
 
   /**
-   * True if a `W` item resolves to this day. Saturday moves to Friday and Sunday to Monday, but never into
-   * another month.
+   * True if this day is the weekday nearest to a `W` day such as `15W`. Saturday moves to Friday and Sunday
+   * to Monday, but never into another month.
    */
   #isNearestWeekday(day: number, weekday: number, length: number): boolean {
     const { nearestWeekdays } = this.#daysOfMonth

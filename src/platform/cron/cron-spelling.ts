@@ -35,7 +35,6 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^AE[SD]?T$/i, 'Australia/Sydney'],
 ]
 
-/** Splits an expression into fields, after expanding nicknames such as `@daily`. */
 export function fieldsOf(expression: string): string[] {
   return (NICKNAMES.get(expression.trim().toLowerCase()) ?? expression).trim().split(/\s+/)
 }
@@ -43,7 +42,7 @@ export function fieldsOf(expression: string): string[] {
 /**
  * Rewrites an expression in the grammar of `CronPattern`, which nodes of every release can read. If it
  * already conforms, only its spaces change.
- * @throws InputError that suggests a spelling. The caller puts "cron '…'" in front of its message.
+ * @throws InputError that suggests a spelling. Its message continues the caller's "cron '…'".
  */
 export function ownSpellingOf(written: string): string {
   if (NICKNAMES.has(written.trim().toLowerCase())) return written.trim()
@@ -111,7 +110,7 @@ function problemOfQuestionMark(fields: readonly string[]): string | undefined {
   return problemOfWeekdayNumber(fields, 'a ? next to')
 }
 
-/** Quartz has a seventh field for the year. */
+/** Checks an expression with seven fields, whose last is the year, as in Quartz. */
 function problemOfYear(fields: readonly string[]): string | undefined {
   if (fields.length < 7) return undefined
   const others = fields.slice(0, 6)
@@ -139,8 +138,8 @@ function withNames(fields: readonly string[], sunday: number): string {
 }
 
 /**
- * Rewrites open steps: `5/15` (Spring, Quartz) becomes `5-59/15`. They are refused in day fields, where a
- * range would change how the two fields combine.
+ * Rewrites steps without a range: `5/15` (Spring, Quartz) becomes `5-59/15`. Such steps are refused in the
+ * two day fields, where a range would change how those combine.
  */
 function withClosedSteps(fields: readonly string[]): string[] {
   const closed = (text: string, last: number | string): string => text.replace(OPEN_STEP, `$1-${last}/$2`)

@@ -8,7 +8,9 @@ import { CronPattern, DAY_MS } from './cron-pattern.js'
 import { assertTimeZone, fieldsOf, ownSpellingOf } from './cron-spelling.js'
 import { changeBetween, type OffsetChange } from './time-zones.js'
 
-/** The search covers 40 years, the longest gap between two February 29s on the same weekday (around 2100). */
+/**
+ * How far the search looks: 40 years, the longest wait for a February 29 on a given weekday (around 2100).
+ */
 const SEARCHED_MS = 40 * 366 * DAY_MS
 /** No zone shifts its offset by more than a day, or twice within three days. */
 const CHANGE_MS_MAX = DAY_MS
@@ -86,9 +88,9 @@ export class CronTimes {
   }
 
   /**
-   * Returns the first match from `fromMs` on, assuming that the offset changes only at `atMs`. Intervals
-   * follow the local clock. As in Vixie cron, a fixed time runs once: at the end of a skipped hour, or in the
-   * first pass of a repeated hour.
+   * Returns the first match from `fromMs` on, assuming that the offset changes only at `atMs`. As in Vixie
+   * cron, an interval follows the local clock, but a fixed time of day runs once: at the end of a skipped
+   * hour, or in the first pass of a repeated hour.
    */
   #firstAround({ atMs, beforeMs, afterMs }: OffsetChange, fromMs: number, lastMs: number): number {
     const pattern = this.#pattern
@@ -103,7 +105,10 @@ export class CronTimes {
     )
   }
 
-  /** True if the expression matches a local time that the clock skips, on the day on which the gap ends. */
+  /**
+   * True if the expression matches a local time in the gap that a clock change skips. Only the day on which
+   * the gap ends counts.
+   */
   #isMadeUp(gapStartMs: number, gapEndMs: number): boolean {
     const midnightMs = Math.floor(gapEndMs / DAY_MS) * DAY_MS
     return this.#pattern.firstFrom(Math.max(gapStartMs, midnightMs), gapEndMs) < gapEndMs

@@ -7,8 +7,8 @@ import { hostOf, portOf } from './names.js'
 const HEAD_START_MS = 250
 
 /**
- * Connects to the first endpoint of `host:port` or of an SRV address that accepts. Rejects with the last
- * error if all fail. `signal` does not affect the returned socket.
+ * Tries the endpoints of `host:port` or of an SRV address, and returns the first socket that connects.
+ * Rejects with the last error if all fail. `signal` does not affect the returned socket.
  */
 export async function connectToFirst(address: string, signal: AbortSignal): Promise<Socket> {
   const untried = await endpointsOf(address, signal)

@@ -42,8 +42,8 @@ export class KnownName {
 
   /**
    * Resolves with the endpoints, rotated on each call so that one bad node does not get every attempt. While
-   * DNS is slow or failing, the last good result is used (RFC 8767). Without one, it rejects with the
-   * lookup's error.
+   * DNS is slow or failing, the last good result is used (RFC 8767), unless DNS says that the name is gone.
+   * Without a result, it rejects with the lookup's error.
    */
   async endpoints(): Promise<IpEndpoint[]> {
     if (performance.now() - this.#foundMs >= FRESH_MS) {

@@ -8,7 +8,7 @@ export interface IpEndpoint {
   readonly port: number
 }
 
-/** The timeout, in ms, doubles with each try. */
+/** The DNS resolver's options. The timeout, in ms, doubles with each try. */
 const QUERY = { timeout: 1_000, tries: 3 }
 /**
  * Once one query has succeeded, the remaining queries get this long, because some servers never answer for
@@ -45,7 +45,7 @@ export class Lookup {
     }
   }
 
-  /** Ends the queries in progress, which keep the process alive. */
+  /** Cancels the queries in progress, so that the process can exit. */
   cancel(): void {
     this.#resolver.cancel()
   }

@@ -13,7 +13,7 @@ export function srvNameOf(address: string): string | undefined {
 
 /**
  * Returns the host of `host:port` without brackets, or the domain of an SRV address. Certificates are checked
- * against that domain, because SRV targets can be forged (RFC 6125).
+ * against that domain, because the host names in SRV records can be forged (RFC 6125).
  */
 export function hostOf(address: string): string {
   return (

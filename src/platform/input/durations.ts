@@ -12,7 +12,7 @@ const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
 const PART = /(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)(?:,?\s+)?/gy
 /** An ISO 8601 duration, without years and months. */
 const ISO = /^p((?:[\d.]+[wd])*)(?:t((?:[\d.]+[hms])+))?$/
-/** A capital M is refused, because tools disagree on whether it means months or minutes. */
+/** Matches an amount with a capital M, which is refused because it may mean months or minutes. */
 const CAPITAL_M = /^[\d.]+\s*M$/
 
 /**

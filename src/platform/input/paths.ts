@@ -18,7 +18,7 @@ export function expandPath(written: string): string {
   return path.replace(/^~(?=\/|$)/, () => homedir())
 }
 
-/** True if `expandPath` leaves this path alone only because it exists. */
+/** True if the path has a `~` or a variable, but exists as written, so that `expandPath` leaves it alone. */
 export function isTakenLiterally(written: string): boolean {
   return /^~|\$[{(A-Z_]/.test(written) && exists(written)
 }
@@ -31,7 +31,7 @@ export function anchored(written: string): string {
   return exists(written) ? resolve(written) : written
 }
 
-/** `existsSync` can throw under the permission models of Node.js and Deno, which counts as false here. */
+/** Like `existsSync`, but returns false where the permission model of Node.js or Deno makes that throw. */
 function exists(path: string): boolean {
   try {
     return path !== '' && existsSync(path)

@@ -1,12 +1,12 @@
-/** Matches a backslash escape in a typed prefix, which makes an asterisk or a separator literal. */
+/** Matches a backslash escape, which makes an asterisk or a separator in a name prefix literal. */
 
 export const ESCAPED: RegExp = /\\([,;|* ])/g
-/** Detects several prefixes typed as one: any comma, or another separator after a slash. */
+/** Matches several prefixes written as one: any comma, or a semicolon, bar or space after a slash. */
 const LIST = /,|\/\s*[;|]|\/\s+\S/
 
 export type PrefixMistake = 'list' | 'pattern' | 'space'
 
-/** Unescapes a typed prefix. Throws the result of `refusal` for a likely mistake. */
+/** Unescapes a prefix that a user wrote. Throws the result of `refusal` for a likely mistake. */
 export function parsePrefix(typed: string, refusal: (mistake: PrefixMistake) => Error): string {
   const unescaped = typed.replace(ESCAPED, '_')
   if (LIST.test(unescaped)) throw refusal('list')

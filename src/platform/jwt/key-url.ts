@@ -3,7 +3,10 @@ import { createRemoteJWKSet, customFetch } from 'jose'
 import type { LineLogger } from '../log/logger.js'
 import { type IssuerKeys, issuerKeys, logUnusable } from './issuer-keys.js'
 
-/** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
+/**
+ * The maximum age of the cached keys, unless the issuer is down. It bounds how long a withdrawn key is
+ * accepted.
+ */
 const MAX_AGE_MS = 5 * 60_000
 /** Keys are refetched in the background at this age, so that no call has to wait for a slow issuer. */
 const DUE_AGE_MS = 4 * 60_000
@@ -39,8 +42,8 @@ export class KeyUrl {
   }
 
   /**
-   * True if the keys are too old to trust. It stays true during a fetch, so that no call passes with the old
-   * keys.
+   * True if the keys must be refetched before use. It stays true until that fetch ends, so that no token is
+   * verified with the old keys meanwhile.
    */
   get isOutdated(): boolean {
     return performance.now() - this.#checkedMs > MAX_AGE_MS

@@ -12,13 +12,13 @@ import { KeyUrl } from './key-url.js'
 /** How far the clocks of the issuer and of this node may differ. */
 const TOLERANCE_S = 10
 /**
- * Limits the token header, which is parsed before the signature is checked. Many distinct keys and values
- * would bloat V8's hidden classes and string table, and cause long pauses.
+ * The most JSON values in a token's header, which is parsed before the signature is checked. Huge forged
+ * headers would bloat V8's internal tables, and cause long pauses.
  */
 const HEADER_VALUES_MAX = 32
 /**
- * A token must match this. jose ignores spaces, so one token could otherwise be sent in endless variants,
- * each verified and cached.
+ * The characters allowed in a token. jose ignores spaces, so a client could otherwise send endless variants
+ * of one token, each of which would be verified and cached.
  */
 const BASE64URL_PARTS = /^[\w.-]*$/
 const DEFAULT_ROLES_CLAIM = 'roles'
@@ -211,8 +211,8 @@ export class JwtVerifier {
   }
 
   /**
-   * Returns the token's roles. A missing or malformed custom roles claim is reported rather than ignored,
-   * because roles can also deny access.
+   * Returns the token's roles. If a custom roles claim is malformed this throws, and if it is missing this
+   * warns once, because a lost role may be one that denies access.
    */
   #rolesOf(payload: JWTPayload, user: string): string[] {
     const { rolesClaim } = this.#config

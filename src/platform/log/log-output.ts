@@ -41,8 +41,8 @@ export class LogOutput {
   }
 
   /**
-   * Forwards a child process's output. The child must not inherit the descriptor, because that would make
-   * writes to a pipe block.
+   * Copies a child process's output to this one. The child must not inherit the descriptor, because that
+   * would switch a shared pipe to blocking mode.
    */
   forward(input: Readable): void {
     createInterface(input)
@@ -122,6 +122,6 @@ export class LogOutput {
   }
 }
 
-/** A node writes all its output through these. */
+/** The standard output and standard error of a running node. */
 export const nodeStdout: LogOutput = new LogOutput(1)
 export const nodeStderr: LogOutput = new LogOutput(2)

@@ -1,8 +1,7 @@
 const LINES_MAX = 2_000
 const LINE_LENGTH_MAX = 4_096
 /**
- * The total length is limited because the tail is encoded in one step, and lines contain names that clients
- * choose.
+ * The most characters kept. The tail is sent as one message, and its lines contain names that clients choose.
  */
 const LENGTH_MAX = 512 * 1024
 

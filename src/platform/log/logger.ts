@@ -22,7 +22,8 @@ const tails = new WeakMap<Logger, LogTail>()
 
 /**
  * Creates a logger that writes JSON lines, each including `context`. Warnings and errors with a `reason` or
- * an `err` are limited to one per minute for each peer and `kind` (by default, the reason).
+ * an `err` field are limited to one per minute for each message, `peer` and `kind`. `kind` defaults to the
+ * reason.
  */
 export function createLogger(
   level: LogLevel,

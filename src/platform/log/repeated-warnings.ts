@@ -1,4 +1,3 @@
-/** The minimum time between two warnings of the same kind. */
 const INTERVAL_MS = 60_000
 /**
  * At most this many kinds are tracked. The rest share one limit, so that a peer cannot flood the log by

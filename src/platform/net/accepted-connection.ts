@@ -11,7 +11,7 @@ export interface ConnectionLimits {
   /** Buffered bytes include incomplete messages, waiting requests and unwritten responses. */
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
-  /** How long a new connection may stay unused. */
+  /** How long a new connection may wait before its first request. */
   readonly silentMsMax: number
   /** How long a connection may be idle between uses. */
   readonly idleMsMax: number
@@ -27,11 +27,11 @@ export class AcceptedConnection {
   /** This is replaced by the TLS socket after the handshake. */
   socket: Socket
   isEncrypted = false
-  /** True once the client has used a session, so closing the connection may cost it a lock. */
+  /** True once the client has used a session, so that closing the connection could make it lose a lock. */
   hasUsedSession = false
   /** The verified client certificate, or undefined if none was presented. */
   certificate: X509Certificate | undefined
-  /** The selectors by which the client certificate can be revoked. */
+  /** The strings, such as `name:alice`, by which the client certificate can be revoked. */
   selectors?: readonly string[]
   /** When the connection became unused, or Infinity while it is in use. */
   unusedSinceMs: number
@@ -45,8 +45,8 @@ export class AcceptedConnection {
    */
   readonly refuse: (reason: string, lastBytes?: Uint8Array) => void
   /**
-   * Call this after a potentially large write, so that fast-growing buffers are checked against their limits
-   * in time.
+   * Call this after a potentially large write, so that the buffer limits are checked early if buffers grow
+   * fast.
    */
   readonly onBuffered: (moreBytes: number) => void
   readonly #clock: Pick<Clock, 'nowMs'>
@@ -55,7 +55,7 @@ export class AcceptedConnection {
   #expiresMs = Number.POSITIVE_INFINITY
   #uses = 0
   #wasUsed = false
-  /** The byte count at which writing stopped making progress, and when that was first seen. */
+  /** Set while writing makes no progress: the bytes written so far, and when the stall was first seen. */
   #stall: { readonly writtenBytes: number; readonly sinceMs: number } | undefined
 
   constructor(

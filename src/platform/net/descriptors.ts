@@ -7,7 +7,6 @@ const OWN = 64
 /** The peer port and the admin port each accept at most this many connections. */
 const SMALL_PORT_MAX = 256
 const SMALL_PORT_SHARE = 1 / 8
-/** The share of descriptors for outbound connections to other nodes. */
 const OUTBOUND_SHARE = 1 / 16
 const CLIENTS_MIN = 16
 

@@ -9,8 +9,8 @@ export class HandshakeQueue {
   #isTurnUsed = false
 
   /**
-   * Queues the socket once its first bytes arrive. Pacing at accept time would not help, because many sockets
-   * can send their first bytes at once.
+   * Queues the handshake once the socket's first bytes arrive. Pacing the accepts would not spread the
+   * handshakes, because sockets that were accepted apart can send their first bytes together.
    */
   add(socket: Socket, begin: () => void): void {
     socket.once('close', () => this.#waiting.delete(socket))

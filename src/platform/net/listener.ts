@@ -48,8 +48,8 @@ export interface ListenerOptions {
 
 const SWEEP_MS = 1_000
 /**
- * A sweep runs early once this fraction of the buffer limit has been added, because buffers can fill the
- * memory between regular sweeps.
+ * The periodic check of the limits (the sweep) runs early once buffers have grown by this fraction of their
+ * limit, so that they cannot fill the memory in between.
  */
 const SWEEP_PART = 1 / 16
 const HANDSHAKE_MS = 10_000
@@ -57,8 +57,8 @@ const HANDSHAKE_MS = 10_000
 const LINGER_MS = 1_000
 
 /**
- * A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for
- * longest.
+ * A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been idle for
+ * longest, or is refused if none is idle.
  */
 export class Listener {
   readonly #options: ListenerOptions
@@ -70,8 +70,8 @@ export class Listener {
   /** Why connections were refused or closed since the last sweep, with the address of the last one. */
   readonly #reasons = new Map<string, { count: number; address: string | undefined }>()
   /**
-   * The address to log for a rejected certificate. When that error fires, the socket has just closed and lost
-   * its address.
+   * The address of the socket that closed last. It is logged for a rejected certificate, whose socket has
+   * already closed and lost its address.
    */
   #lastClosedAddress: string | undefined
   readonly #handshakes = new HandshakeQueue()
@@ -159,7 +159,8 @@ export class Listener {
     })
     const { key, address } = connection
     this.#sweep ??= this.#sweepAfter(SWEEP_MS)
-    // The key can already exist if a client connects from one source port to two addresses of this machine.
+    // Refuse a duplicate key too. It occurs if a client connects from one source port to two addresses of
+    // this machine.
     if (this.#byKey.has(key) || !this.#makeRoom(address)) {
       this.#refused++
       return void socket.destroy()

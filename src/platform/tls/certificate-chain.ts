@@ -4,7 +4,6 @@
  */
 import type { X509Certificate } from 'node:crypto'
 
-/** The object identifiers of the extended key usages. */
 const USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const
 
 export interface CertificateChain {
@@ -18,7 +17,7 @@ export interface CertificateChain {
 
 /**
  * Builds the chain for `sent`, the certificates in `tls.crt`. If several chains exist, as with a cross-signed
- * authority, it prefers a complete, valid and long-lived one.
+ * authority, it prefers a complete one, then a valid one, then the last to expire.
  */
 export function chainOf(
   sent: readonly X509Certificate[],

@@ -44,8 +44,8 @@ export function nodeSelector(number: number, clusterId?: string): string {
 }
 
 /**
- * Returns the selector for the certificate's public key. A certificate fingerprint would not be safe, because
- * the holder can alter an ECDSA signature without invalidating it.
+ * Returns the revocation selector for the certificate's public key. A holder could evade a revocation by
+ * certificate fingerprint, because an ECDSA signature can be altered and stay valid.
  */
 export function keySelectorOf({ publicKey }: X509Certificate): string {
   return `key:${fingerprintOf(publicKey)}`
@@ -64,7 +64,7 @@ export function selectorsOf(certificate: X509Certificate, { name }: CertificateO
   return [keySelectorOf(certificate), `name:${name}`, ...ofNode]
 }
 
-/** Returns a problem unless the certificate belongs to this node. `names` is its `subjectAltName`. */
+/** Returns a problem if the certificate does not belong to this node. `names` is its `subjectAltName`. */
 export function otherNodeProblem(
   names: string | undefined,
   clusterId: string,

@@ -25,7 +25,6 @@ export interface Credentials {
   readonly key: string
   readonly certificate: X509Certificate
   readonly chain: CertificateChain
-  /** The parsed certificates of `ca`. */
   readonly authorities: readonly X509Certificate[]
   readonly context: SecureContext
   /** The raw files, kept to detect changes. */
@@ -141,11 +140,11 @@ function read(directory: string, check: CertificateCheck | undefined, before?: C
 }
 
 /**
- * Parses the certificates in a PEM text, and throws if there are none. OpenSSL silently ignores blocks that
- * have no newline between them, so pass it the result through `pemOf`, not the original text.
+ * Parses the certificates in a PEM text, and throws if there are none. Give OpenSSL `pemOf` the result rather
+ * than the original text, because it silently ignores blocks that have no newline between them.
  */
 export function certificatesIn(text: string, file: string): X509Certificate[] {
-  // Reject this format explicitly, because the pattern below would silently skip it.
+  // Reject this format explicitly, because `PEM_CERTIFICATE` would silently skip it.
   if (text.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
     throw new Error(`${file} has a TRUSTED CERTIFICATE; convert it with "openssl x509"`)
   const found = text.match(PEM_CERTIFICATE) ?? []

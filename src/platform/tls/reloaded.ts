@@ -15,8 +15,8 @@ export class Reloaded<T> {
   #secondLook: NodeJS.Timeout | undefined
 
   /**
-   * `read` returns `before` if the files are unchanged, and throws if they are invalid. The constructor
-   * passes that error on. Later, `onInvalid` is called once per distinct error that persists for a second.
+   * `read` returns `before` if the files are unchanged, and throws if they are invalid. An error from the
+   * first read is thrown here. A later error goes to `onInvalid`, once, if it persists for a second.
    */
   constructor(read: (before: T | undefined) => T, onInvalid: (error: Error) => void) {
     this.#read = read

@@ -34,7 +34,6 @@ export interface Bytes {
   readonly kind: 'bytes'
 }
 
-/** One of a fixed set of strings. */
 export interface Choice {
   readonly kind: 'choice'
   readonly values: readonly string[]
@@ -46,8 +45,8 @@ export interface Optional {
 }
 
 /**
- * A field whose property is absent, not undefined, when it has no value. It must be its object's only rare
- * field.
+ * A field whose property is omitted, rather than set to undefined, when it has no value. It must be its
+ * object's only `rare` field.
  */
 export interface OptionalProperty {
   readonly kind: 'optionalProperty'
@@ -63,7 +62,7 @@ export interface List {
 }
 
 /**
- * A nested object whose fields are flattened into its parent's tuple. It is a rare field, and decodes to a
+ * A nested object whose fields are flattened into its parent's tuple. It is a `rare` field, and decodes to a
  * shared constant if all its fields have their defaults.
  */
 export interface Inline {

@@ -1,6 +1,9 @@
 import { readUnsigned } from './big-endian.js'
 
-/** The most values in one input. The largest appends have about 240,000, which take 24 ms to decode. */
+/**
+ * The most values in one input. The largest Raft append messages have about 240,000, which take 24 ms to
+ * decode.
+ */
 const VALUES_MAX = 256 * 1024
 /** The deepest nesting of arrays. Access policy rules need 7, and the rest is headroom for later versions. */
 const DEPTH_MAX = 16
@@ -10,16 +13,15 @@ const CUT_OFF = 'it ends within a value'
  * extension.
  */
 const FIXEXT_1 = 0xd4
-/** The byte order mark in UTF-8. */
 const BOM = 0xefbbbf
 
 /**
- * Checks a peer's bytes before they are decoded, by reading only the value headers. Returns a problem unless
- * they are one msgpack value made of arrays, numbers, strings, bytes, booleans and nil. Other types can
- * expand hugely in memory, or decode nondeterministically. The limits are part of the log format.
+ * Checks a peer's bytes before they are decoded, by reading only the value headers. They must be one msgpack
+ * value made of arrays, numbers, strings, bytes, booleans and nil; otherwise this returns a problem. Other
+ * types can expand hugely in memory, or decode nondeterministically. The limits are part of the log format.
  *
- * If `bomTextType` is given, that extension may wrap a value, and no string may begin with a byte order mark,
- * which some decoders drop.
+ * If `bomTextType` is given, the msgpack extension with that type may wrap a value, and no string may begin
+ * with a byte order mark, which some decoders drop.
  */
 export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
   /** How many values the innermost open array still lacks. It starts at 1, for the top-level value. */

@@ -7,27 +7,27 @@
 export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
 
 /**
- * Matches what languages print for a missing value. `null` is also an ordinary word, so it counts only as the
- * whole last segment.
+ * Matches a key with `undefined`, `None` or the like in place of its id. `null` is also an ordinary word, so
+ * it counts only as the whole last segment.
  */
 const MISSING_ID =
   /(?:^|[/:_.#@=| -])(?:undefined|None|NaN|<nil>|%!\w\(<nil>\)|Optional\.empty)$|(?:^|[/:])(?:null$|undefined[/:])/
 /** Matches a stringified object anywhere in a key, as after a forgotten `await`. */
 const OBJECT = /\[object \w+\]|<coroutine object /
 /**
- * Matches a prefix with nothing after it, such as `invoice-`. Only plain words count, because a random id may
- * also end in `-` or `_`.
+ * Matches a key that ends with a bare prefix, such as `invoice-`. Only lowercase words count, because a
+ * random id may also end in `-` or `_`.
  */
 const BARE_PREFIX = /(?:^|[/:])(?:[a-z]+[-_])+$/
 /**
- * Matches plain words with a trailing separator, such as `orders/charge/`. Other keys are exempt, because
- * base64 ids and URLs may end that way.
+ * Matches a key of only lowercase words that ends with a separator, such as `orders/charge/`. Other keys
+ * pass, because base64 ids and URLs may end with one.
  */
 const ONLY_WORDS = /^(?:[/:]?[a-z]+(?:[-_ /:][a-z]+)*)?[/:]+$/
 
 /**
- * True if the key certainly lacks an id. The state machine uses this, so changing it changes how logs are
- * applied.
+ * True if the key certainly lacks an id. The state machine uses this, so a change would make old Raft logs
+ * replay differently.
  */
 export function lacksId(key: string): boolean {
   return MISSING_ID.test(key) || BARE_PREFIX.test(key) || ONLY_WORDS.test(key) || OBJECT.test(key)
