@@ -54,8 +54,8 @@ func addressProblem(address string) string {
 	return ""
 }
 
-// resolve returns the name that the node's certificate must have, and the endpoints to dial. They are shuffled, so that
-// one frozen node does not get every attempt.
+// resolve returns the name that the node's certificate must have, and the endpoints to dial, shuffled so that one
+// frozen node does not get every attempt.
 func resolve(ctx context.Context, address string) (name string, endpoints []string, err error) {
 	if srv := srvAddress.FindStringSubmatch(address); srv != nil {
 		_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", srv[1])

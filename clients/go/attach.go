@@ -52,8 +52,8 @@ func (s *session) stayAttached() {
 	}
 }
 
-// openAtAnyNode tries nodes until the session is open or over. An attempt that times out keeps running, because with
-// slow disks it still finishes before later attempts.
+// openAtAnyNode tries nodes until the session is open or has ended. A timed-out attempt keeps running: if all disks are
+// slow, it finishes before any later one.
 func (s *session) openAtAnyNode() {
 	opening, stop := context.WithCancel(s.ctx)
 	defer stop()
@@ -86,7 +86,8 @@ func noReplyWithin(timeout time.Duration) error {
 	return fmt.Errorf("no reply within %v", timeout)
 }
 
-// attemptTimeout is short enough to try several nodes within the TTL. It grows in case all nodes are slow.
+// attemptTimeout is short enough to try several nodes within the TTL. It grows with the attempts, in case all nodes are
+// slow.
 func (s *session) attemptTimeout(attempts int) time.Duration {
 	first := min(max(s.config.TTL/5, 200*time.Millisecond), 2*time.Second, s.config.ConnectTimeout/2)
 	return first << min(attempts/3, 2)
@@ -102,7 +103,7 @@ func (s *session) openAt(ctx context.Context, address string, timeout time.Durat
 	return s.greet(ctx, c, address, false)
 }
 
-// greet opens or resumes the session at a node. The old link stays in use meanwhile, so a move interrupts nothing.
+// greet opens or resumes the session at a node. The stream to the old node stays in use meanwhile.
 func (s *session) greet(ctx context.Context, c *connection, address string, isForLeader bool) error {
 	isWelcomed := false
 	defer func() {

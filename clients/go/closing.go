@@ -16,7 +16,7 @@ const (
 	closeReplyTimeout = 2 * time.Second
 	// keptAfterCloseMax is how long a closed keeper renews locks that the program has not released.
 	keptAfterCloseMax = 5 * time.Minute
-	// closeReleasesMax limits concurrent releases, because a session may have more claims than slots.
+	// closeReleasesMax limits concurrent releases, because a session may have more claims than request slots.
 	closeReleasesMax = 1024
 	namesReportedMax = 5
 )
@@ -31,7 +31,7 @@ type closing struct {
 	isReported    bool
 }
 
-// close ends the session, but leaves it open while the program holds a name, unless freesAll is set. ownWork counts the
+// close ends the session, unless the program still holds a name and freesAll is false. It does not wait for the ownWork
 // work functions on the caller's stack. If the cluster does not confirm in time, the session expires there.
 func (s *session) close(ownWork int, freesAll bool) (isOver bool) {
 	s.mu.Lock()
@@ -90,8 +90,8 @@ func (s *session) beginClosing() {
 	}
 }
 
-// expireIfAbandoned stops renewing a closed session whose locks were never released. It then expires as after a crash,
-// so lock delays apply.
+// expireIfAbandoned stops renewing a closed session whose locks were never released. The session then expires as after
+// a crash, so lock delays apply.
 func (s *session) expireIfAbandoned() {
 	if c := s.closing; c != nil && now() >= c.keepsUntil && len(c.kept) > 0 && len(c.working) == 0 && s.isDrained() {
 		const reason = "it was not released within five minutes of the close"

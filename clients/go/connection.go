@@ -147,8 +147,8 @@ func endOf(f frame) error {
 type call struct {
 	connection *connection
 	number     uint32
-	// frames has room for one response and the end of the call. A watch must ask for each further response, so it never
-	// blocks other calls.
+	// frames has room for one response and the end of the call. A watch gets further responses only on request, so it
+	// never blocks the connection's reader.
 	frames chan frame
 }
 

@@ -78,8 +78,8 @@ func isClosedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.As(err, &ofSocket)
 }
 
-// ownExpiry returns an error if the client's certificate has expired, because a node refuses it without giving a
-// reason.
+// ownExpiry returns an error if the client's certificate has expired. A node refuses such a certificate without saying
+// why.
 func ownExpiry(config *tls.Config) error {
 	if config == nil || len(config.Certificates) == 0 {
 		return nil

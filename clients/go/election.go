@@ -38,7 +38,7 @@ func (e *Election) Lead(ctx context.Context, value string, work func(context.Con
 
 // serveTerms runs work under a claim, and acquires the claim again after each loss.
 func (k *Keeper) serveTerms(ctx context.Context, subject, name string, acquire func() (*Lock, error), work func(context.Context, *Lock) error) error {
-	var failing *cadence // nil unless the last attempt failed
+	var failing *cadence // set while the attempts keep failing
 	for failures := 0; ; failures++ {
 		lock, err := acquire()
 		if err == nil {

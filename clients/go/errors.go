@@ -64,8 +64,8 @@ type Error struct {
 	Err     error
 	// fromWork is true if Err came from the caller's work function, rather than from an operation of this package.
 	fromWork bool
-	// isDeclared marks an error from DidNothing. fromOnce marks an error from Once or Schedule: a DidNothing inside it
-	// does not apply to outer work.
+	// isDeclared marks an error from DidNothing. fromOnce marks an error from Once or Schedule, so that an enclosing
+	// Once ignores a DidNothing inside it.
 	isDeclared, fromOnce bool
 }
 
@@ -90,7 +90,7 @@ func OutcomeOf(err error) Outcome {
 // mayHaveTakenEffect reports whether err wraps the error of an operation whose outcome is Done or Unknown.
 func mayHaveTakenEffect(err error) bool { return reportsEffect(err, nil) }
 
-// reportsEffect is like mayHaveTakenEffect, but ignores errors that other also wraps.
+// reportsEffect is like mayHaveTakenEffect, but ignores the errors in the chain of other.
 func reportsEffect(err, other error) bool {
 	switch err := err.(type) {
 	case *Error:
@@ -104,7 +104,7 @@ func reportsEffect(err, other error) bool {
 }
 
 // ended returns the error for a call whose context has ended. If the cause is another call's error, as in an errgroup,
-// only its text is kept.
+// only its text is kept, so that [errors.Is] does not match it.
 func ended(ctx context.Context) error {
 	switch cause := context.Cause(ctx); {
 	case cause == ctx.Err():

@@ -70,7 +70,7 @@ func (s *session) newHandle(r *request, g grant) *handle {
 // isLive reports whether the lock is still held. It checks the clock itself, because a timer may be late.
 func (l *handle) isLive() bool { return l.hasName() && l.final == "" }
 
-// hasName reports whether the handle still holds its names. After Close, it does until the program releases it.
+// hasName reports whether the handle still holds its names, which it keeps after Close until the program releases it.
 func (l *handle) hasName() bool {
 	if l.session.isOver() || (l.final != "" && !l.isKept()) {
 		return false

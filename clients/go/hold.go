@@ -25,8 +25,8 @@ type hold struct {
 	overdue error
 	owed    int
 	freed   chan struct{}
-	// keptUntil is set if the cluster has refused the cooldown. The client then keeps the claim until this time
-	// instead.
+	// keptUntil is set if the cluster has refused a release with a cooldown. The client then keeps others out by
+	// holding the claim until this time.
 	keptUntil time.Duration
 }
 
@@ -59,7 +59,7 @@ func (h *hold) isReenteredBy(wanted *wire.AcquireRequest) bool {
 		!slices.ContainsFunc(wanted.Names, func(name string) bool { return !slices.Contains(h.names, name) })
 }
 
-// checkLimits ends the overdue holds, and returns the time until the next one is due.
+// checkLimits ends the holds that have exceeded their maximum, and returns the time until the next one will.
 func (s *session) checkLimits() time.Duration {
 	next := time.Duration(math.MaxInt64)
 	for _, h := range s.holds {
@@ -108,8 +108,8 @@ func (h *hold) await(r *request) {
 	h.unanswered++
 }
 
-// advance sends the releases that are owed, or forgets a hold that has ended. It first waits for the hold's pending
-// requests, because only the claim's last release starts a cooldown.
+// advance sends an overdue hold's releases, or forgets a hold that has ended. It does nothing while the hold has
+// pending requests, because the cooldown must come with the claim's last release.
 func (s *session) advance(h *hold) {
 	switch {
 	case h.unanswered > 0 || now() < h.keptUntil:

@@ -24,7 +24,8 @@ func (i identity) updated(id string, topology *wire.Topology) identity {
 	return identity{id, cmp.Or(topology.GetFoundingId(), i.founding)}
 }
 
-// check returns an error if a node is in another cluster. The error has no code, so the next address is tried.
+// check returns an error if a node is in another cluster. The error has no refusal code, so the client tries the next
+// address.
 func (i identity) check(id string, topology *wire.Topology) error {
 	switch founding := topology.GetFoundingId(); {
 	case i.id == "":
@@ -36,8 +37,8 @@ func (i identity) check(id string, topology *wire.Topology) error {
 	return nil
 }
 
-// verifyRefusal checks which cluster refused a hello. If it may be the wrong one, the returned error has no code, so
-// the refusal is not final.
+// verifyRefusal checks which cluster has refused to attach the session. If it may be the wrong cluster, the returned
+// error has no refusal code, so the client keeps trying.
 func (i identity) verifyRefusal(ctx context.Context, c *connection, refusal error) error {
 	switch code := codeOf(refusal); {
 	case i.id == "" || code == "" || code.isTransient() || code.isDenial():
@@ -49,8 +50,8 @@ func (i identity) verifyRefusal(ctx context.Context, c *connection, refusal erro
 	switch err := c.unary(ctx, "GetStatus", &wire.GetStatusRequest{}, &status); {
 	case err == nil:
 		return cmp.Or(i.check(status.ClusterId, status.Topology), refusal)
-	// Without access to the status, trust the refusal, unless it ends the session: a foreign cluster would not know the
-	// session either.
+	// If GetStatus is denied, trust the refusal, unless it says that the session is gone: the wrong cluster would say
+	// that too.
 	case codeOf(err).isDenial() && !codeOf(refusal).endsSession():
 		return refusal
 	default:

@@ -58,10 +58,10 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 // Close ends all waits and memberships, and cancels the contexts of all locks. It does not free a lock, permit or
 // leadership that the program has not released.
 //
-// It waits up to two seconds for those releases (but not for the work that calls it), and up to two more for the
-// cluster. After that, the keeper renews its session while the work of [Keeper.WithLock], [Election.Lead], [Once] or
-// [Keeper.Schedule] runs, and for up to five minutes for any other [Lock]. If the process ends first, the locks expire
-// after the TTL. The keeper's goroutines end with the session. The error is always nil.
+// Close waits up to two seconds for the program to release them (except the lock of a work function that calls Close),
+// and up to two more for the cluster. After that, the keeper renews its session while the work of [Keeper.WithLock],
+// [Election.Lead], [Once] or [Keeper.Schedule] runs, and for up to five minutes for any other [Lock]. If the process
+// ends first, the locks expire after the TTL. The keeper's goroutines end with the session. The error is always nil.
 func (k *Keeper) Close() error {
 	k.close(false)
 	return nil

@@ -12,7 +12,7 @@ type lease struct {
 	awakeAt, longestGap time.Duration
 }
 
-// margin allows for late timers, and for clocks that run at different rates.
+// margin is subtracted from the TTL, to allow for late timers and clock drift.
 func (l *lease) margin() time.Duration { return min(max(50*time.Millisecond, l.ttl/20), l.ttl/3) }
 
 func (l *lease) deadline() time.Duration { return l.sentAt + l.ttl - l.margin() }

@@ -148,8 +148,8 @@ func locksOf(ctx context.Context) *under {
 	return locks
 }
 
-// withOnlyLosses returns a copy of ctx that ignores its cancellation, unless a lock that ctx is bound to is lost. It
-// watches those locks, because ctx may already have ended for another cause. Call the returned function after the work.
+// withOnlyLosses returns a copy of ctx that is cancelled only when a lock that ctx is bound to is lost. It watches the
+// locks directly, because ctx may already have ended for another cause. Call the returned function after the work.
 func withOnlyLosses(ctx context.Context) (context.Context, func()) {
 	detached, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	for each := locksOf(ctx); each != nil; each = each.outer {

@@ -87,7 +87,7 @@ func (s *session) reportWaits(due map[string]*longWait) {
 		r := wait.request
 		older := slices.DeleteFunc(own[name], func(l *handle) bool { return l.grantedAt > r.since })
 		if s.config.Logger == nil && len(older) == 0 {
-			continue // Only a wait for oneself is reported without a logger.
+			continue // Without a logger, only a wait for the program's own lock is reported.
 		}
 		var state *wire.NameState
 		if !wait.isDenied && outage == nil {
@@ -165,7 +165,7 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 	case r.isCandidate && s.id == 0: // Lead already reports its failures to connect.
 	case s.isRefused(r):
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, r.refusal))
-	case wait.isDenied && r.isCandidate: // Probably a standby, so do not warn.
+	case wait.isDenied && r.isCandidate: // Probably another candidate leads, which is normal.
 		reports.add(slog.LevelInfo, head+"this client may not read the name")
 	case wait.isDenied:
 		reports.add(slog.LevelWarn, head+"this client may not read the name")

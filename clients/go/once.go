@@ -42,9 +42,10 @@ type OnceOptions struct {
 // Once runs work unless it has been done for this key. The first caller runs it, concurrent callers wait, and all get
 // the stored result: JSON of at most 16 KiB, which clients in other languages share.
 //
-// Work that has begun runs again only if it has returned [DidNothing]. If it fails otherwise, panics or dies, other
-// callers get [ErrNoResult] with the outcome [Unknown]. If Once returns an error with the outcome [Done], do not repeat
-// the work. If this call ran it, the result is returned along with that error.
+// Unless [OnceOptions.Repeatable] is set, work that has begun runs again only if it has returned [DidNothing]. If it
+// returns another error, panics or dies, other callers get [ErrNoResult] with the outcome [Unknown]. If Once returns an
+// error with the outcome [Done], do not repeat the work. If this call ran it, the result is returned along with that
+// error.
 //
 // The context limits the wait. The work inherits its values and deadline, but only repeatable work is cancelled with
 // it: a caller that hangs up would otherwise leave the outcome unknown. If ctx is bound to a lock, losing that lock
@@ -61,7 +62,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 		return decodeResult[T](key, stored.Data)
 	}
 
-	hasReturned, hasOutcome := false, false // hasOutcome is separate, because encoding the result can panic too.
+	hasReturned, hasOutcome := false, false // hasOutcome is set later, because encoding the result can panic too.
 	defer func() {
 		if !hasOutcome {
 			t.fail(ctx, hasReturned || !options.Repeatable)

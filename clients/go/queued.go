@@ -85,8 +85,8 @@ func (s *session) overdueAhead(message *wire.NumberedRequest) (ahead []chan stru
 	return ahead
 }
 
-// mustFollow reports whether message must wait for a queued release, because it would overtake a release that is
-// retried. Most acquires can be sent at once, because they would just wait in the name's queue.
+// mustFollow reports whether message must wait for a queued release, which it could overtake if the release is retried.
+// Most acquires need not, because they would just wait in the name's queue.
 func mustFollow(message *wire.NumberedRequest, released *handle) bool {
 	names := message.GetAcquireAny().GetNames()
 	if wanted := message.GetAcquire(); wanted != nil {

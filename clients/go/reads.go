@@ -39,7 +39,7 @@ func (o *watchOutage) report(k *Keeper, err error) {
 
 // read repeats attempt through outages, until it succeeds, is refused for good, or ctx ends.
 func (k *Keeper) read(ctx context.Context, outage *watchOutage, attempt func(context.Context, *connection) error) error {
-	// Cancel the read on Close, because the connection stays open while work runs.
+	// Cancel the read on Close, which leaves the connection open while a work function runs.
 	open, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(k.ctx, cancel)()
@@ -110,7 +110,7 @@ func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.Watch
 	var history uint64
 	outage := watchOutage{name: name, since: now()}
 	return k.read(ctx, &outage, func(ctx context.Context, c *connection) error {
-		// Start over, because a cluster that has replaced the old one would misread the revision.
+		// Start over if another cluster has replaced the old one, because it would misread the revision.
 		if c.history != history {
 			history, request.AfterRevision = c.history, nil
 		}

@@ -111,8 +111,8 @@ func (l *handle) reportIfStillWorking(reason error) {
 	})
 }
 
-// sentinel detects a dropped [Lock] through a finalizer. It is a separate object, because the program may set the
-// Lock's only finalizer itself.
+// sentinel detects a dropped [Lock] through a finalizer. It is a separate object, so that the program can still set a
+// finalizer on the Lock.
 type sentinel struct{ *handle }
 
 func newSentinel(l *handle) *sentinel {

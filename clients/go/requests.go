@@ -12,7 +12,7 @@ import (
 const (
 	// acquiresMax leaves some of a session's 65,536 slots for releases.
 	acquiresMax = 64_512
-	// probesMax is how many requests are retried per tick after every node has refused them as BUSY.
+	// probesMax is how many of the requests that every node refuses as BUSY are retried per tick.
 	probesMax = 32
 )
 
@@ -59,7 +59,8 @@ func (r *request) resolve(with result) {
 	}
 }
 
-// slots assigns each request a slot and a seq. Slots are reused, because the cluster stores one reply per slot.
+// slots assigns each request a slot and a seq. Reusing slots saves memory in the cluster, which stores one reply per
+// slot.
 type slots struct {
 	pending map[uint32]*request
 	seqs    []uint64 // the last seq of each slot, starting with slot 1
@@ -198,9 +199,9 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	default:
 		r.resolve(result{err: refusal, isRecorded: reply.GetFinish().GetRecorded()})
 	}
-	// Free the slot only now: if the session ends earlier, it must find the request.
+	// Free the slot last: if the session ends during the steps above, it must still find the request to fail it.
 	s.slots.give(reply.Slot)
-	// A request that was refused earlier has been answered, so there may be room for two more.
+	// A previously refused request got through, so the cluster may have room: retry two more.
 	if r.needsRoom = false; r.refusal != nil {
 		s.probe(2)
 	}

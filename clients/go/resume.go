@@ -30,8 +30,8 @@ func (s *session) endSearch() {
 	}
 }
 
-// resumeAt tries to resume the session at a node, and returns within the timeout. While the session has no link, one
-// timed-out attempt keeps running for half the TTL, because with slow disks it finishes first. Its error is ignored.
+// resumeAt tries to resume the session at a node, and returns within the timeout. While the session is detached, one
+// timed-out attempt keeps running for half the TTL: if all disks are slow, it finishes first.
 func (s *session) resumeAt(search *search, address string, timeout time.Duration, isForLeader bool) error {
 	attempt, cancel := context.WithTimeoutCause(search.ctx, timeout, noReplyWithin(timeout))
 	defer cancel()

@@ -93,8 +93,8 @@ type offer struct {
 	options ScheduleOptions
 }
 
-// newOffer uses a non-repeatable turn, because each grant records that a run has begun. Recording the outcome is
-// retried for a day.
+// newOffer leaves turn.Repeatable unset, because the cluster records each granted run as begun. The TTL limits the
+// retries of recording the outcome.
 func newOffer(k *Keeper, name string, options ScheduleOptions) offer {
 	t := &turn{keeper: k, key: name, run: randomKey(), OnceOptions: OnceOptions{TTL: 24 * time.Hour}}
 	t.offered = &wire.AcquireRequest{
@@ -161,7 +161,7 @@ func (o offer) recordEnd(err error, isStopped bool) <-chan bool {
 // broken text.
 func (o offer) recordFailure(err error) <-chan bool {
 	o.hasFailed = new(true)
-	// Format the error first, because its Format method may ignore a precision.
+	// Convert the error to a string before truncating, because its Format method may ignore the precision.
 	message := fmt.Sprintf("%.200s", fmt.Sprint(err))
 	return o.record(new(strings.ReplaceAll(string([]rune(message)), "\ufffd", "?")))
 }

@@ -6,7 +6,7 @@ import (
 	"lockkeeper/internal/wire"
 )
 
-// Semaphore has a limited number of permits, which it grants in order of arrival.
+// Semaphore has a limited number of permits, which it grants by [Priority] and then in order of arrival.
 type Semaphore struct {
 	keeper   *Keeper
 	name     string

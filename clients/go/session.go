@@ -50,7 +50,7 @@ type session struct {
 	longWaits    longWaits
 	queued       map[*handle]chan struct{} // each channel is closed when its release is answered
 	unsure       chan struct{}             // closed while renewals are late
-	// recent notices, because a forced release may be reported before its grant
+	// notices has the recent notices, because a claim's loss may be reported before its grant.
 	notices         []*wire.ClaimNotice
 	wasTokenRefused bool
 	closing         *closing // nil until the keeper is closed

@@ -48,8 +48,8 @@ func (t *turn) take(ctx context.Context) (*wire.AcquireResponse, error) {
 	return got.reply, err
 }
 
-// acquire requests the key. If that fails for non-repeatable work, it records that nothing was done, because an unseen
-// grant would mark the work as begun.
+// acquire requests the key. If that fails for non-repeatable work, the cluster may still have marked the work as begun,
+// so acquire records that nothing was done.
 func (t *turn) acquire(ctx context.Context) result {
 	claim := cmp.Or(t.offered, &wire.AcquireRequest{
 		Names: []string{t.key}, Mode: wire.ClaimMode_CLAIM_MODE_WORK, Fingerprint: t.Fingerprint, LockDelayMs: milliseconds(t.LockDelay),
@@ -61,7 +61,8 @@ func (t *turn) acquire(ctx context.Context) result {
 		switch code := codeOf(got.err); {
 		case got.reply.GetAskAgain():
 			isReserved = true
-		case code == "STALE_REQUEST": // Ask again: the reply was lost, and the stored result in it has expired.
+		// Ask again: the first reply was lost, and the result that it carried has expired since.
+		case code == "STALE_REQUEST":
 			sleep(ctx, backoff(failures))
 			failures++
 		default:
@@ -98,8 +99,8 @@ func (t *turn) fail(ctx context.Context, isUnknown bool) {
 	}
 }
 
-// finish records the outcome, and reports whether that succeeded within limit. It ignores ctx until the session is
-// lost.
+// finish records the outcome, and reports whether that succeeded within limit. Cancelling ctx ends the wait only once
+// the session is lost.
 func (t *turn) finish(ctx context.Context, data *string, limit time.Duration) bool {
 	var cancelled <-chan struct{}
 	for recorded, lost, timeout := t.record(data), t.session.ctx.Done(), time.After(limit); ; {
@@ -170,7 +171,8 @@ func (t *turn) submit(data *string) *request {
 		Key: t.key, Run: t.run, Result: data, NotDone: data == nil, TtlMs: milliseconds(t.TTL), Repeatable: t.Repeatable, Fingerprint: t.Fingerprint,
 		Failed: t.hasFailed,
 	}
-	if s != t.session && t.lock == nil { // Name the old session, because its acquire may still arrive.
+	// Make the cluster wait until the old session has ended, because its acquire may still arrive.
+	if s != t.session && t.lock == nil {
 		finish.AfterSession = t.session.id
 	}
 	return s.submit(finishOf(finish))

@@ -57,8 +57,8 @@ func (l *Lock) begin(ctx context.Context) error {
 	return nil
 }
 
-// workFailure wraps the work's error. If that error is the cause of ctx and comes from another call, only its text is
-// kept.
+// workFailure wraps the work's error. If the work just passes on another call's error that cancelled ctx, only the text
+// is kept.
 func workFailure(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); isReport(cause) && errors.Is(err, cause) {
 		return &Error{Outcome: Unknown, Err: textOnly(ctx, err), fromWork: !reportsEffect(err, cause)}

@@ -67,8 +67,8 @@ export class ClientPort {
   #serve(accepted: AcceptedConnection, first: Buffer): void {
     const { relay, memory, logger, load } = this.#parts
     const isNative = first[0] === PREFACE.charCodeAt(0)
-    // A refused gRPC client gets no reply. After an HTTP/2 SETTINGS frame, it would consider the node usable
-    // and not try the next.
+    // A refused gRPC client gets no reply: an HTTP/2 SETTINGS frame would make it stay with this node instead
+    // of trying the next.
     if (!(isNative ? memory.admits(accepted, 'native', NATIVE_REFUSAL) : memory.admits(accepted, 'grpc')))
       return
     accepted.socket.pause().unshift(first)

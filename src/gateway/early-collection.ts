@@ -48,6 +48,6 @@ export function residentBytesAfterGarbage(ceilingBytes: number): number {
 
 function collect(resident: number): void {
   globalThis.gc?.()
-  // A normal collection in Node.js 26 keeps the emptied pages, which no connection or buffer can use.
+  // A normal collection in Node.js 26 keeps the emptied heap pages resident. A last-resort one returns them.
   if (resident > LAST_RESORT_ABOVE) globalThis.gc?.({ type: 'major', flavor: 'last-resort' })
 }

@@ -3,9 +3,9 @@ import { closeSync, existsSync, readdirSync, readlinkSync, realpathSync } from '
 const DESCRIPTORS = '/proc/self/fd'
 
 /**
- * LevelDB opens its files without close-on-exec, so on Linux a restarted gateway inherits them. It could
- * write to them, and deleted ones would keep their disk space. The core can't prevent this, because other
- * threads open files at any time.
+ * Closes the inherited descriptors of files in `directory`. LevelDB opens its files without close-on-exec, so
+ * on Linux a restarted gateway inherits them. It could write to them, and deleted ones would keep their disk
+ * space.
  */
 export function closeFilesIn(directory: string): void {
   if (!existsSync(DESCRIPTORS) || !existsSync(directory)) return

@@ -13,7 +13,7 @@ export function logLimit(logger: LineLogger, client: string, reason: string): vo
   if (isDue(logger, kind)) logger.warn({ kind, reason, client }, 'a client has reached a limit')
 }
 
-/** All refused data writes share one rate limit, because they have one cause. */
+/** Logs a write of data that the Redis port has refused. These lines share one rate limit. */
 export function logDataWrite(logger: LineLogger, client: string, reason: string): void {
   const kind = 'write of data'
   if (!isDue(logger, kind)) return

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../platform/clock.js'
 
-/** How long a node without a leader delays its health checks. An election takes less. */
+/** How long a node without a leader delays its replies to health checks. An ordinary election takes less. */
 export const ELECTION_GRACE_MS = 2_000
 
 /**

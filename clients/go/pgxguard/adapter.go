@@ -26,8 +26,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	}
 	_, isOfPool := d.DB.(interface{ Stat() *pgxpool.Stat })
 	if isOfPool && options.IsoLevel == pgx.Serializable {
-		// Set the level in a separate statement. If a standby refuses it, that leaves a failed transaction, so the pool
-		// drops the connection.
+		// Set the level after BEGIN: a standby's refusal then leaves a failed transaction, which makes the pool drop
+		// the connection.
 		options.BeginQuery = "begin; set transaction isolation level serializable"
 	}
 	tx, err := d.DB.BeginTx(ctx, options)
@@ -69,7 +69,7 @@ func (t transaction) Tokens(ctx context.Context, query string, args ...any) (fen
 
 func (t transaction) Commit(ctx context.Context) error { return t.inner.Commit(ctx) }
 
-// Rollback ignores the cancellation of ctx, because pgx closes the connection if a rollback fails.
+// Rollback ignores the cancellation of ctx, which would fail the rollback and make pgx close the connection.
 func (t transaction) Rollback(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

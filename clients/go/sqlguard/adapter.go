@@ -17,8 +17,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	if isForWork {
 		options.Isolation = d.Isolation
 	}
-	// Use a Conn, because only a Conn can be discarded. Unlike a DB, it does not skip broken idle connections, so this
-	// loop does.
+	// Use a Conn, because only a Conn can be discarded. Unlike DB.BeginTx, Conn.BeginTx does not skip broken idle
+	// connections, so this loop does.
 	for left := d.DB.Stats().Idle + 1; ; left-- {
 		conn, err := d.DB.Conn(ctx)
 		if err != nil {
@@ -35,8 +35,8 @@ func (d database) Begin(ctx context.Context, isForWork bool) (transaction, error
 	}
 }
 
-// discard closes the connection. It begins a transaction first, because a pgxpool behind stdlib.OpenDBFromPool would
-// otherwise reuse the connection.
+// discard closes the connection. It leaves a transaction open, because a pgxpool behind stdlib.OpenDBFromPool would
+// reuse an idle connection.
 func discard(ctx context.Context, conn *sql.Conn) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -45,11 +45,12 @@ type Guard struct {
 // SQLSTATE 55000 if another schema has the table, because two tables would not fence each other.
 func (g Guard) Install(ctx context.Context) error { return g.steps().Install(ctx) }
 
-// Transaction runs work in a transaction that commits only if no later holder has used a guard of this
-// database. The work runs at most once, unless the guard has Retries.
-// The work can't end the transaction: it rolls back by returning an error.
+// Transaction runs work in a transaction that commits only if no later holder has used a guard of this database. The
+// work runs at most once, unless the guard has Retries. The work can't end the transaction: it rolls back by returning
+// an error.
 //
-// The outcome of an error is [lockkeeper.NotDone], or [lockkeeper.Unknown] if the commit got no reply.
+// The outcome of an error is [lockkeeper.NotDone], or [lockkeeper.Unknown] if something may have taken effect, as when
+// the commit got no reply.
 func (g Guard) Transaction(ctx context.Context, claim Claim, work func(*Tx) error) error {
 	return g.steps().Transaction(ctx, claim, func(tx transaction, gate *fencing.Gate) error {
 		return work(&Tx{tx.inner, gate})

@@ -1,7 +1,6 @@
 import type { ConfiguredNode } from '../../platform/config/config.js'
 import { isLoopback, isWildcard, parseAddress } from '../../platform/net/address.js'
 
-/** A node whose admin port a browser can reach. */
 export interface AdminNode {
   readonly id: number
   readonly url: string

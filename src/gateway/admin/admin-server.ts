@@ -72,7 +72,7 @@ export class AdminServer {
       onConnection: (accepted) => {
         const connection = new ClientConnection(relay, accepted, {
           callsMax: CALLS_PER_CONNECTION_MAX,
-          // Pace by address, because an HTTP/1 client uses a pool of connections.
+          // Share one pacer queue per address, because an HTTP/1 client uses a pool of connections.
           flow: { id: accepted.address, protocol: 'json' },
         })
         clients.set(accepted.socket, { accepted, connection })
@@ -164,7 +164,10 @@ export class AdminServer {
     return { status: 200, contentType: format, body: responseToJson(method, response) }
   }
 
-  /** Makes the call, but limits concurrent new work, so that waiting acquires can't keep out releases. */
+  /**
+   * Forwards the call to the core. Calls for new work are limited, so that waiting acquires can't crowd out
+   * releases.
+   */
   async #wait(exchange: HttpExchange, method: LinkedMethod, request: Uint8Array): Promise<Buffer> {
     if (
       this.#waiting >= this.#parts.connectionsMax.operators * NODE_LIMITS.adminWaitingPart &&

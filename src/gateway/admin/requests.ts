@@ -21,7 +21,8 @@ export function isRebound(
 ): boolean {
   if (isEncrypted) return false
   const isLocal = /^(::ffff:)?127\.|^::1$/.test(address)
-  // Only browsers send an origin. Other remote clients may know the node by any name.
+  // Check the origin, which browsers send. Check the host only for local clients, because remote ones may use
+  // any name.
   const site = headers.origin ?? (isLocal ? `http://${headers.host}` : undefined)
   if (site === undefined) return false
   if (site !== lastSite.site) lastSite = { site, name: nameIn(site) }

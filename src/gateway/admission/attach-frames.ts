@@ -7,21 +7,21 @@ export interface RequestNumbers {
 }
 
 export interface FrameSink {
-  /** True if new work must be refused now. */
+  /** True if new work, such as an acquire, must be refused now. */
   readonly refusesTakes: boolean
   /**
-   * True until the welcome. Renewals are not split off meanwhile, because the core must see that they share
-   * the hello's frame.
+   * True until the core has answered the stream's hello. Meanwhile, renewals are not split off, because the
+   * core must see that they came with the hello.
    */
   readonly awaitsWelcome: boolean
   /**
-   * `piece` is itself a valid frame. Only renewals have the purpose 'keeps', so all other requests of a
-   * stream stay in order.
+   * `piece` is itself a valid frame. Only renewals are sent as 'keeps' (high priority), so a stream's other
+   * requests stay in order.
    */
   forward(purpose: CallPurpose, piece: Uint8Array, requests: number): void
 }
 
-/** A piece is small enough for the core to handle in well under a millisecond. */
+/** The core handles a piece of this size in well under a millisecond. */
 const PIECE = { requestsMax: 64, bytesMax: 8 * 1024 } as const
 /**
  * A frame may have 400,000 requests, so only this many are split off or refused. The rest are forwarded in
@@ -31,7 +31,7 @@ const PER_FRAME = { renewalsMax: 8, refusalsMax: 1_024 } as const
 
 /** The protobuf tags of `AttachRequest.requests`, `NumberedRequest.slot` and `NumberedRequest.seq`. */
 const TAG = { requests: (2 << 3) | 2, slot: 1 << 3, seq: 2 << 3 } as const
-/** The key is the whole tag, because the core skips a field with the wrong wire type. */
+/** The key is the protobuf tag, including the wire type, because the core skips a field of the wrong type. */
 const OPERATION_BY_TAG = new Map(Object.values(OPERATIONS).map((row) => [(row.field << 3) | 2, row]))
 const FIELDS_MAX = 8
 

@@ -8,8 +8,8 @@ export interface PacedFlow {
 }
 
 /**
- * The total weight of the calls in one turn. A gRPC call weighs one `FairQueue` quantum, and other calls
- * less.
+ * The total weight of the calls in one event loop turn. A gRPC call weighs one `FairQueue` quantum, and other
+ * calls less.
  */
 const TURN_WEIGHT = NODE_LIMITS.callsPerTurn.grpc * QUANTUM_BYTES
 
@@ -30,9 +30,7 @@ export class CallPacer {
     this.#waiting = new FairQueue(waitingMax * QUANTUM_BYTES)
   }
 
-  /**
-   * Returns true if this turn has room for the call, which the caller then begins. Otherwise it must `wait`.
-   */
+  /** Returns true if the call may begin in this event loop turn. If not, the caller must `wait`. */
   admits(flow: PacedFlow, calls = 1): boolean {
     if (this.#begunWeight >= TURN_WEIGHT) return false
     this.#count(calls * weightOf(flow))

@@ -119,7 +119,10 @@ export class ConnectionCredit implements CreditSink {
     this.#update()
   }
 
-  /** Requests that the core still has stay counted, so a client gains no credit by reconnecting. */
+  /**
+   * Drops the waiting frames. Requests already in the core stay charged, so a client gains no credit by
+   * reconnecting.
+   */
   close(): void {
     this.#isClosed = true
     for (const { waiting } of Object.values(this.#accounts)) {
@@ -158,7 +161,10 @@ export class ConnectionCredit implements CreditSink {
   }
 }
 
-/** A waiting frame is still encoded, so the overhead is charged once, not per request. */
+/**
+ * Returns the memory charged for a waiting frame. The overhead counts once, because its requests are still
+ * encoded.
+ */
 export function waitingBytesOf({ length }: Uint8Array): number {
   return length + NODE_LIMITS.requestOverheadBytes
 }

@@ -6,9 +6,9 @@ export const MEMORY_IS_FULL = 'connections fill the memory of this node; connect
 type Protocol = keyof typeof CONNECTION_MEMORY.protocolBytes
 
 /**
- * Refuses new connections before the gateway reaches its memory ceiling. The resident memory decides, because
- * the cost of a connection varies. Estimated sizes (weights) only show whether connections are the cause, so
- * that a client that fills the memory with calls and buffers does not keep others out.
+ * Refuses new connections before the gateway reaches its memory ceiling. It does so only if resident memory
+ * is near the ceiling, and the connections' estimated sizes (weights) show that they are the cause. So a
+ * client that fills the memory with calls and buffers does not keep others out.
  */
 export class ConnectionMemory {
   refused = 0
@@ -17,16 +17,16 @@ export class ConnectionMemory {
   readonly #bytesByAddress = new Map<string, number>()
   #bytes = 0
   /**
-   * Connections are always admitted up to this total weight. It rises to the peak weight, because the memory
-   * of closed connections stays resident and is reused.
+   * Connections are always admitted up to this total weight. It rises with the peak weight, up to a cap,
+   * because the memory of closed connections is reused.
    */
   #grantedBytes: number
   readonly #grantedBytesMax: number
   /** The weight of the connections admitted beyond the limit without evicting any. */
   #excessBytes = 0
   /**
-   * The few TLS handshakes admitted without room, and the time until which each counts. A refused one keeps
-   * counting, because its memory is freed late.
+   * The TLS handshakes admitted although memory is full, and until when each counts against their quota. A
+   * refused one keeps counting, because its memory is freed late.
    */
   readonly #spares = new Map<{ readonly address: string }, number>()
 
@@ -38,9 +38,9 @@ export class ConnectionMemory {
   }
 
   /**
-   * Returns false if it has refused the connection. Without room, a few handshakes still continue, so that
-   * their clients learn the reason or can displace a greedy address. That address has a separate quota. A
-   * handshake alone evicts nobody.
+   * Returns false if it has refused the connection. When memory is full, a few TLS handshakes still proceed,
+   * so that their clients can be told why, or can displace an address that exceeds its share. That address
+   * has its own quota of handshakes.
    */
   readonly admitsHandshake = (connection: AcceptedConnection): boolean => {
     if (this.#hasRoom(CONNECTION_MEMORY.tlsBytes)) return this.#admit(connection, CONNECTION_MEMORY.tlsBytes)

@@ -16,17 +16,18 @@ class SwapBatch {
 }
 
 /**
- * Batches one client's swaps: single-key acquires into one swap, and removals into another. A batch costs the
- * cluster little more than one swap. It is all or nothing, so if it is not applied, each swap is sent alone.
+ * Batches one client's swaps (compare-and-swap writes): single-key acquires into one swap, and removals into
+ * another. A batch costs the cluster little more than one swap. It is atomic, so if it is not applied, each
+ * swap is sent alone.
  */
 export class MergedSwaps {
   readonly #send: (request: SwapRequest) => Promise<SwapResponse>
   readonly #later: (flush: () => void) => void
-  /** Removals are batched separately, because they are exempt from rate limits and shortages. */
+  /** Removals are batched separately, because rate limits and resource shortages do not block them. */
   readonly #waiting = { take: new SwapBatch(), remove: new SwapBatch() }
   #wasRefused = false
 
-  /** Swaps are collected until `later` calls back. Either all must be tentative, or none. */
+  /** Swaps are collected until `later` calls back. All must have the same `isTentative`. */
   constructor(send: (request: SwapRequest) => Promise<SwapResponse>, later: (flush: () => void) => void) {
     this.#send = send
     this.#later = later
@@ -65,7 +66,8 @@ export class MergedSwaps {
     try {
       response = await this.#send({ ...swaps[0]!.request, keys, deadlineMs, requests: swaps.length })
     } catch (error) {
-      // Do not retry singly if the outcome is unknown, or if each swap would just wait for a leader again.
+      // Do not retry the swaps one by one if the outcome is unknown, or if each would wait for a leader
+      // again.
       if (!wasNotDone(error) || (error as RefusalError).code === 'NOT_LEADER') {
         for (const { resolve } of swaps) resolve(Promise.reject(error))
         return
@@ -86,8 +88,8 @@ export class MergedSwaps {
 }
 
 /**
- * Returns the batch that a swap may join, or undefined. Extensions are sent alone, to keep their priority. A
- * second key is allowed only if it is not written.
+ * Returns the batch that a swap may join, or undefined. TTL extensions are sent alone, to keep their
+ * priority. A second key must be read-only.
  */
 function kindOf({ keys }: SwapRequest): 'take' | 'remove' | undefined {
   if (keys.length === 0 || keys.length > 2 || keys[1]?.write !== undefined) return undefined

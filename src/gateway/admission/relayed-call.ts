@@ -17,8 +17,8 @@ export interface CallOpening {
   /** The `authorization` header, or '' if the client has no token. */
   readonly authorization: string
   /**
-   * The client's timeout, or 0 for none. Without a leader, the core refuses the call shortly before it
-   * expires.
+   * The client's timeout, or 0 for none. Without a leader, the core refuses the call shortly before the
+   * timeout.
    */
   readonly timeoutMs: number
   /** The default is the method's purpose. */
@@ -82,7 +82,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     return !this.#isAnswered
   }
 
-  /** A paused stream gets no refusals, because its client is not reading. */
+  /** False for a paused stream, because its client would not read the refusals. */
   get refusesTakes(): boolean {
     return this.#isAnswered && !this.#isPaused && this.#host.credit.isBacklogFull
   }
@@ -125,7 +125,10 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
       this.onResponse(Buffer.from(AttachResponse.encode({ ...NO_RESPONSE, replies }).finish()))
   }
 
-  /** Until the welcome, every frame uses the credit for renewals, because the hello may resume a session. */
+  /**
+   * Until the hello is answered, every frame has the priority of a renewal, because the hello may resume a
+   * session.
+   */
   forward(purpose: CallPurpose, payload: Uint8Array, requests: number): void {
     this.#host.credit.send(this.#isAnswered ? purpose : 'keeps', {
       type: FRAME.message,
@@ -166,7 +169,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
   }
 
   /**
-   * Sends a pause, resume or end frame. These need no credit, because each follows the call's start or a
+   * Sends a pause, resume or end frame. These need no credit, because there are only a few per call or
    * response.
    */
   #signal(type: number): void {

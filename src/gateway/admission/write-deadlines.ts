@@ -6,8 +6,8 @@ const CATCH_UP_TICKS_MAX = 6
 
 /**
  * Assigns deadlines to Redis and etcd commands. A socket does not say when its bytes arrived, and after a
- * stall they may be old. So a command is dated to the second-to-last tick: the event loop has had a whole
- * interval since then to read anything older.
+ * stall they may be old. So a command counts as having arrived at the second-to-last timer tick: anything
+ * older has been read since then.
  */
 export class WriteDeadlines {
   readonly #nowMs: () => number

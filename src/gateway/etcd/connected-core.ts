@@ -169,7 +169,7 @@ export class ConnectedCore implements KeyCore {
       for (;;) {
         if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
         yield* this.#snapshots(request, signal)
-        // Restart from the present, because the client has already seen later revisions.
+        // Clear `fromRevision`, or the new watch could show an older state than the client has seen.
         request = { ...request, fromRevision: 0 }
       }
     } catch (error) {

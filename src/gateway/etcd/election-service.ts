@@ -1,6 +1,6 @@
 /**
- * etcd's Election service. The leader is the name's holder. If that is a native client, the gate stands for
- * it: see view.ts.
+ * etcd's Election service. The leader is the name's holder. A native client that leads is shown as a made-up
+ * key: see view.ts.
  */
 import type { KeyState, KeyWrite } from '../../protocol/key-calls.js'
 import { ETCD_ERRORS } from './etcd-error.js'
@@ -21,7 +21,7 @@ import type {
   EtcdProclaimRequest,
 } from './wire/etcd.js'
 
-/** A write gives up after this many conflicts with the same leader's proclamations. */
+/** A write gives up after this many conflicts with the same leader's Proclaim calls. */
 const SWAPS_MAX = 16
 
 export async function campaign(

@@ -3,7 +3,6 @@ import { type CodeName, grpcStatus, RefusalError, STATUS } from '../../protocol/
 const UNKNOWN = 2
 const OUT_OF_RANGE = 11
 
-/** An error with the gRPC status that an etcd client receives. */
 export class EtcdError extends Error {
   override readonly name = 'EtcdError'
 
@@ -50,7 +49,10 @@ export const WAITER_GONE = lockkeeperError(
   'the lock was not granted: the key that waited for it was deleted, or its lease has ended; lock again, with a live lease',
 )
 
-/** The prefix is refused, because hiding these keys would let all their owners work at once. */
+/**
+ * Refuses a prefix with keys outside the lock's queue. If they were hidden instead, each of their owners
+ * would think it holds the lock.
+ */
 export const OTHER_KEYS = notServed('a prefix with keys other than NAME/LEASE, which are separate locks,')
 
 const BY_CODE: Readonly<Partial<Record<CodeName, EtcdError>>> = {

@@ -1,4 +1,4 @@
-/** Serves etcd's API on the gRPC server of the client port. Only this file and `served-call.ts` know gRPC. */
+/** Serves etcd's API on the gRPC server of the client port. */
 import type { Server, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import { STATUS } from '../../protocol/refusal.js'
@@ -18,8 +18,8 @@ import * as wire from './wire/etcd.js'
 /** The limit on concurrent renewals in one stream. */
 const RENEWALS_MAX = 128
 /**
- * The size limit for a streamed request, enough for both ends of a range. It is low because a paused stream
- * buffers 16 requests uncounted.
+ * The size limit for a streamed request, enough for both ends of a range. It is low because gRPC buffers 16
+ * requests of a paused stream, outside our memory accounting.
  */
 const STREAMED_BYTES_MAX = 2 * 1024
 const MALFORMED = lockkeeperError(

@@ -1,6 +1,7 @@
 /**
- * Maps etcd keys to claims. `name/<its lease>`, in hex or decimal, is a queue key of `name`. `name/!` is the
- * gate of `name` (see view.ts). Any other key is a raw key, which locks the name with the same text.
+ * Maps etcd keys to claims. `name/<its lease id>`, in hex or decimal, is a queue key: a contender for the
+ * lock `name`. `name/!` is the gate of `name` (see view.ts). Any other key is a raw key, which locks the name
+ * with the same text.
  */
 import { isUtf8 } from 'node:buffer'
 import type { KeyId, LeaseId, QueueQuery } from '../../protocol/key-calls.js'

@@ -36,8 +36,8 @@ export async function revokeLease(core: KeyCore, { id }: EtcdLeaseRequest): Prom
 }
 
 /**
- * Replies with a TTL of 0 if the lease was not renewed. An error would end the stream, which also renews the
- * client's other leases.
+ * Replies with a TTL of 0 if the client may not renew the lease. An error would end the stream, which also
+ * renews the client's other leases.
  */
 export async function renewLease(core: KeyCore, { id }: EtcdLeaseRequest): Promise<EtcdLeaseResponse> {
   try {

@@ -22,11 +22,11 @@ export function checkRange(range: EtcdRangeRequest): void {
 }
 
 /**
- * Converts a prefix range to a query of one name's queue. The range must be sorted by create revision, as
- * etcd's lock recipes do.
+ * Converts a prefix range to a query of one name's queue. The range must be sorted by create revision, as in
+ * etcd's lock recipes.
  *
- * A waiter asks for the newest key before its own, and holds the lock if there is none. Most clients don't
- * check that their own key still exists, so the query includes it.
+ * A waiter asks for the newest key before its own, and holds the lock if there is none. The query also reads
+ * the waiter's own key, because most clients don't check that it still exists.
  * @throws EtcdError
  */
 export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
@@ -39,9 +39,9 @@ export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
 }
 
 /**
- * Builds a prefix range's response from `queue`. Keys of other locks under the prefix can't be shown, so the
- * range is then refused, unless the caller is a contender for this name, whose turn does not depend on them.
- * A waiter is recognized by its create revision.
+ * Builds a prefix range's response from `queue`. The range is refused if the prefix covers keys of other
+ * locks, which can't be shown. A contender for this name is exempt, because those keys don't affect it. It is
+ * recognized by `isOfContender`, or by its key's create revision.
  * @param isOfContender true if the range's Txn puts a queue key of the name
  * @throws EtcdError
  */
@@ -73,7 +73,10 @@ export function keyRange(
   return rangeResponse(range, isShown ? [found] : [], revision, found ? 1 : 0, false)
 }
 
-/** True if the range asks only for the holder, which a put into the queue also reveals. */
+/**
+ * True if the range asks only for the holder. The result of putting a queue key can answer that without a
+ * read.
+ */
 export function asksForHolder(range: EtcdRangeRequest): boolean {
   const { sortOrder, maxCreateRevision, countOnly } = range
   return limitOf(range) === 1 && sortOrder !== EtcdSortOrder.DESCEND && maxCreateRevision === 0 && !countOnly

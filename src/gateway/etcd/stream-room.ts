@@ -8,12 +8,14 @@ export interface AdmittedStream {
 }
 
 const streamCounts = new WeakMap<ClientConnection, number>()
-/** The eviction functions of the spare streams, least recently used first. */
+/**
+ * The functions that evict the renewal streams admitted beyond the call limits, least recently used first.
+ */
 const spareStreams = new WeakMap<CallRelay, Set<() => void>>()
 
 /**
- * Admits a stream, or returns undefined. Even an idle stream uses memory, so it counts as new work. If the
- * gateway is full, a renewal stream is still admitted as a spare stream, which a newer one may `evict`.
+ * Admits a stream, or returns undefined. Even an idle stream uses memory, so it counts towards the call
+ * limits. A renewal stream may exceed them, but a newer one may then `evict` it.
  */
 export function admitStream(
   connection: ClientConnection,

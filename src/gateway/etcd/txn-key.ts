@@ -11,7 +11,8 @@ export interface KeyReading {
 }
 
 /**
- * A key that a Txn names, once or several times. A swap compares all of its readings, and writes at most one.
+ * A key that a Txn names. A swap compares all claims that the key can stand for (its readings), and writes at
+ * most one.
  */
 export class TxnKey {
   /** The claims that the key can stand for. Empty if it is not a valid name. */
@@ -36,12 +37,12 @@ export class TxnKey {
     this.id = this.readings[0]?.id
   }
 
-  /** True if both readings exist, as different locks. */
+  /** True if the key exists as two locks: a queue key and a raw key. */
   get existsTwice(): boolean {
     return this.readings.filter((reading) => seenOf(reading) > TAKEN).length > 1
   }
 
-  /** True if the Txn would put a queue key, but the key's other reading is in use. */
+  /** True if the Txn would put a queue key, but the raw key with the same text is in use. */
   get isShadowed(): boolean {
     return !!this.putId?.key && this.id !== this.putId
   }

@@ -35,7 +35,7 @@ export class TxnKeys {
   hasWrites = false
   readonly #byBytes = new Map<string, TxnKey>()
   readings: readonly KeyReading[]
-  /** All keys except the gates. */
+  /** The valid keys, except the gates (`name/!`). */
   readonly claims: readonly TxnKey[]
   readonly gates: readonly TxnKey[]
 
@@ -73,8 +73,8 @@ export class TxnKeys {
   }
 
   /**
-   * Avoids a read for the usual Txns, by assuming that a contender's new key is absent, or that a deleted key
-   * exists in its first reading. Returns false for any other Txn.
+   * Avoids a read for the usual lock and unlock Txns, by assuming that a contender's new key is absent, or
+   * that a deleted key exists. Returns false for any other Txn.
    */
   assumeUsual({ compares, success }: EtcdTxnRequest): boolean {
     const { claims, readings } = this
@@ -88,7 +88,10 @@ export class TxnKeys {
     return isUsual
   }
 
-  /** True if a key has two readings. The client's role may cover only one, so a read must omit the other. */
+  /**
+   * True if a key can stand for two claims. The client's role may allow only one, and a read must then omit
+   * the other.
+   */
   get mayHaveHiddenReadings(): boolean {
     return this.readings.length > this.claims.length
   }

@@ -1,9 +1,9 @@
 /**
  * etcd's KV service. Range, Put and DeleteRange are Txns of one operation.
  *
- * A Txn is evaluated against a guess of its keys' states. If it writes, one swap checks the guess and commits
- * the writes. If the guess was wrong, the Txn is evaluated again. The usual acquire or release therefore
- * needs no read. Every other reply comes from a confirmed state.
+ * A Txn is evaluated against a guess of its keys' states. If it writes, one compare-and-swap checks the guess
+ * and commits the writes. If the guess was wrong, the Txn is evaluated again. The usual acquire or release
+ * therefore needs no read. No reply is based on an unchecked guess.
  */
 import type {
   KeysSnapshot,
@@ -51,7 +51,6 @@ const OTHER_READING = notServed('moving a key to or from the lease with whose id
 const NOT_CHECKED = notServed('a put that creates a key without comparing it in a Txn')
 const NOT_ATOMIC = notServed('a Txn that writes, and also reads a prefix or its gate')
 
-/** The branch that a Txn takes, and its writes. */
 interface TxnPlan {
   readonly succeeded: boolean
   readonly operations: readonly EtcdOperation[]
@@ -59,7 +58,8 @@ interface TxnPlan {
 }
 
 /**
- * If both readings of a key exist, `meansQueueKeys` selects the queue key. Without it, the Txn is refused.
+ * A key that exists both as a queue key and as a raw key fails the Txn, unless `meansQueueKeys` selects the
+ * queue key.
  */
 export async function txn(
   core: KeyCore,
@@ -109,8 +109,8 @@ class TxnEvaluation {
   }
 
   /**
-   * Tries the Txn without a read. Resolves with undefined if the guess was wrong, or the client may not see
-   * every reading.
+   * Tries the Txn without a read. Resolves with undefined if nothing was written, as when the guess was
+   * wrong.
    */
   async attempt(): Promise<EtcdTxnResponse | undefined> {
     const plan = this.#plan()
@@ -141,8 +141,8 @@ class TxnEvaluation {
   }
 
   /**
-   * Finds out which readings the client may see. It reads no queue, because a contender may lack the
-   * permission.
+   * Finds out which of the keys' claims the client may see. It skips the queues, which a contender may lack
+   * permission to read.
    */
   async #guessVisible(): Promise<void> {
     const keys = this.#keys.readings.map(({ id }) => id)

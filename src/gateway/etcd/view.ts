@@ -47,7 +47,10 @@ export function gateOf(
   return hasGate ? madeUp(bytesOf({ name, key: GATE }), holderData) : undefined
 }
 
-/** True for a gate, or for a name that is in use in another way. Such a key's revisions don't change. */
+/**
+ * True for a placeholder: a gate, or a key whose name is otherwise in use, as by a native client. Its
+ * revisions don't change.
+ */
 export function isMadeUp({ createRevision }: EtcdKeyValue): boolean {
   return createRevision === TAKEN
 }

@@ -113,8 +113,7 @@ export class WatchStream {
     if (watch.stop.signal.aborted) return
     const error = asEtcdError(cause)
     if (error === undefined || cause === ETCD_ERRORS.noLeader) return this.#responses.fail(cause)
-    // Report a timeout, because the Go client gives up after "no leader". Only a client that requires a
-    // leader wants that.
+    // Report a timeout rather than "no leader", after which etcd's Go client would give up.
     if (error.status === STATUS.UNAVAILABLE || error === ETCD_ERRORS.tooManyRequests)
       return this.#responses.fail(ETCD_ERRORS.timedOut)
     if (watch.revision !== undefined) return await this.#cancel(watch.id, error.message)

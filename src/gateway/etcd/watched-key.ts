@@ -21,8 +21,8 @@ export interface WatchedKey {
 }
 
 /**
- * A prefix shows only its holder, because observers take any PUT for a new leader. So a waiter's PUT event
- * comes when it is granted.
+ * Watches only a prefix's holder, because observers take any PUT for a new leader. A waiter's PUT event is
+ * delayed until its grant.
  */
 export function watchedHolder(name: string): WatchedKey {
   return {
@@ -33,7 +33,7 @@ export function watchedHolder(name: string): WatchedKey {
   }
 }
 
-/** Like a range, the watch is refused if it finds keys that it can't show. */
+/** Like a range, the watch is refused if the prefix covers keys of other locks. */
 function watchedPrefix(key: Buffer, rangeEnd: Buffer): WatchedKey {
   const prefix = prefixOf(key, rangeEnd)
   const holder = watchedHolder(prefix.name)
@@ -90,7 +90,8 @@ export function eventsBetween(
 }
 
 /**
- * A made-up key gets the real revision, because a client resumes after the mod revision of its last event.
+ * A made-up key gets the current revision, because a client resumes its watch after its last event's mod
+ * revision.
  */
 function putEvent(kv: EtcdKeyValue, revision: number, prevKv: EtcdKeyValue | undefined): EtcdEvent {
   return { type: EtcdEventType.PUT, kv: isMadeUp(kv) ? { ...kv, modRevision: revision } : kv, prevKv }

@@ -11,8 +11,8 @@ import type { GrpcConnection } from './grpc-connection.js'
 import { purposeOfPath } from './path-purpose.js'
 
 /**
- * While a connection is paused, each stream may still send a few renewal-sized frames, because another stream
- * may be the cause.
+ * While a connection is paused, each stream may still send a few renewal-sized frames, so that another
+ * stream's flood does not block its renewals.
  */
 const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
 
@@ -29,8 +29,8 @@ export function callInterceptor(
 
 /**
  * Does the accounting that call handlers can't: it counts incomplete messages, and calls that are cancelled
- * before their request arrives. It also applies backpressure to `Attach`, because a merely paused stream
- * reads 16 more requests, up to 64 MiB.
+ * before their request arrives. It also applies backpressure to `Attach`, because `pause()` still lets gRPC
+ * read 16 more requests, up to 64 MiB.
  *
  * Delaying a request keeps the order, because gRPC delivers the next only when the handler asks.
  */
@@ -106,8 +106,8 @@ class AccountedCall extends ServerInterceptingCall implements GrpcListener {
   }
 
   /**
-   * A half-close counts as a cancellation, because a Node.js client sends it before it cancels, and the node
-   * may end the call in between.
+   * A half-close while a request is expected counts as a cancellation: a Node.js client half-closes before it
+   * cancels, and the node may end the call in between.
    */
   onReceiveHalfClose(): void {
     if (this.#expectsRequest) this.#endedBy ??= 'client'

@@ -57,8 +57,8 @@ export class GrpcConnection {
       this.#releaseClient()
       this.#drain()
     })
-    // Mark the connection as used, so that it gets the idle timeout. gRPC clients connect before they have a
-    // call.
+    // gRPC clients connect before they have a call. Mark the connection as used, so that only the idle
+    // timeout applies.
     accepted.retain()
     accepted.release()
     injector.injectConnection(accepted.socket)

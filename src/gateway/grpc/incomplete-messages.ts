@@ -3,14 +3,14 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 
 export const MEASURE_MS = 50
 /**
- * Allowances for the bytes that belong to no message: headers, pings and window updates. The last two answer
- * the node's writes, so their allowance grows with the bytes written, not with time.
+ * Allowances for the bytes that belong to no message: headers, pings and window updates. Pings and window
+ * updates answer the node's writes, so their allowance grows with the bytes written.
  */
 const OVERHEAD = { bytesPerMessage: 256, bytesPerWrittenByte: 2, bytesPerMeasurement: 4 * 1024 } as const
 
 /**
- * grpc-js buffers a message until it is complete, and neither limits nor reveals the total. This class
- * estimates it as the bytes read but not delivered, and charges it to the connection.
+ * Estimates the bytes of incomplete messages, which grpc-js buffers without limiting or revealing their
+ * total. It charges the connection for the bytes read but not delivered.
  */
 export class IncompleteMessages {
   readonly #accepted: AcceptedConnection

@@ -6,7 +6,7 @@ const KEEPING_PATHS: ReadonlySet<string> = new Set([
   ...Object.entries(LockkeeperService)
     .filter(([method]) => purposeOf(method as keyof typeof LockkeeperService) === 'keeps')
     .map(([, { path }]) => path),
-  // A new stream has priority, because it may resume a session.
+  // A new `Attach` stream has priority, because it may resume a session.
   LockkeeperService.attach.path,
   '/etcdserverpb.Lease/LeaseKeepAlive',
   '/etcdserverpb.Lease/LeaseRevoke',
@@ -16,7 +16,7 @@ const KEEPING_PATHS: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Check',
 ])
 
-/** Returns the purpose of a gRPC call, as far as it is known before its request is read. */
+/** Classifies a gRPC call for load shedding by its path, before its request is read. */
 export function purposeOfPath(path: string): CallPurpose {
   return KEEPING_PATHS.has(path) ? 'keeps' : 'takes'
 }

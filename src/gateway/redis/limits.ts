@@ -1,6 +1,5 @@
 /**
- * The limits on everything that a Redis client can make grow. docs/use/redis.md lists those that users can
- * hit.
+ * The limits on a Redis client's use of memory and time. docs/use/redis.md lists those that users can hit.
  */
 export const REDIS_LIMITS = {
   /** The size of one command, or of all commands queued after MULTI. */
@@ -18,10 +17,7 @@ export const REDIS_LIMITS = {
   rememberedKeysMax: 1_024,
   rememberedValueBytesMax: 128,
   databasesMax: 65_536,
-  /**
-   * The channels per connection. A lock channel also counts as a gateway call. Failover channels do not, and
-   * need no credential.
-   */
+  /** The channels per connection. Sentinel's failover channels need no credential, and have a lower limit. */
   channelsMax: 8_192,
   failoverChannelsMax: 32,
   patternBytesMax: 512,

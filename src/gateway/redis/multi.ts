@@ -39,15 +39,17 @@ export class Multi {
     return this.#queued?.length ?? 0
   }
 
-  /** Adds the watched names, so that a command runs after the WATCH even if it uses other keys. */
+  /**
+   * Adds the watched names to a command's names, so that it waits for the WATCH even if it uses other keys.
+   */
   withWatched(names: readonly string[]): readonly string[] {
     return this.#watched.size === 0 ? names : [...this.#watched.keys(), ...names]
   }
 
-  /** The job waits only for commands on the same keys, so the transactions of a pipeline overlap. */
+  /** The job waits only for commands on the same keys, so pipelined transactions can run concurrently. */
   watch(keys: readonly string[], database: number, access: KeyAccess): PipelinedJob {
-    // Mark the transaction as failed in case the checks below throw, because clients send it without waiting
-    // for this reply.
+    // Mark the transaction as failed until the checks below have passed, because clients send MULTI and EXEC
+    // without waiting for this reply.
     const hadFailed = this.#hasFailed
     this.#hasFailed = true
     const added = [...new Set(keys.map((key) => nameOfKey(key, database)))].filter(
@@ -72,14 +74,14 @@ export class Multi {
 
   /** Queues a command. If `operationOf` throws, EXEC will fail too. */
   queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
-    // Repeat the error: after phpredis throws, its program may continue inside the transaction, and Laravel
-    // would mistake QUEUED for a grant.
+    // Repeat an earlier command's error. A phpredis program may catch it and continue inside the transaction,
+    // and Laravel would mistake QUEUED for a grant.
     if (this.#refusal !== undefined) throw this.#refusal
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
       if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
       const operation = operationOf()
-      // Refuse now, because phpredis throws for a queued command's error, but not for the same error from
+      // Refuse while queueing, because phpredis throws for an error here, but not for the same error from
       // EXEC.
       if (isUnconditionalSet(words) && !operation.names.every((name) => this.#mayHaveRead(name)))
         throw unconditionalSet()

@@ -13,7 +13,7 @@ type LossListener = (address: string) => void
 
 /**
  * Pings the other nodes' Redis ports, as a Sentinel does, starting with the first subscription. Raft can't
- * detect these failures: followers don't hear from each other, and nobody hears from a gateway.
+ * detect their failures: followers don't talk to each other, and gateways are not Raft peers.
  */
 export class NodeMonitor {
   readonly #unwatched: string[]

@@ -177,9 +177,8 @@ export class RedisConnection implements CommandHandler {
   }
 
   /**
-   * For phpredis, an error is sent inside the array of replies, because it ignores a bare error from EXEC.
-   * Other libraries get the bare error, as do all clients after WATCH, because programs then take any array
-   * for success.
+   * phpredis ignores an error that replaces EXEC's array of replies, so it gets the error inside the array.
+   * After WATCH the error always replaces the array, because programs then take any array for success.
    */
   #exec(): PipelinedJob {
     const { length, isWatching } = this.#multi
@@ -219,7 +218,9 @@ export class RedisConnection implements CommandHandler {
     return reply
   }
 
-  /** Announces this node as the new master, but only if it has a majority and the client has a credential. */
+  /**
+   * Announces this node as the new master, if a read on the client's behalf confirms that it has a majority.
+   */
   readonly #onNodeLost = (address: string): void => {
     this.#access.read([]).then(
       () => this.#pipeline.push(this.#subscriptions.switchMessages(address, this.#options.addresses.own)),
@@ -240,7 +241,8 @@ export class RedisConnection implements CommandHandler {
   }
 
   /**
-   * The user name is ignored: the token says who the client is. The core checks it again with every command.
+   * The user name is ignored: the token says who the client is. The core checks the token again with every
+   * call.
    */
   async #authenticate(token: string): Promise<RespReply> {
     const access = new KeyAccess(this.#accessOptions, `Bearer ${token}`)

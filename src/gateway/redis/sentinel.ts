@@ -1,6 +1,6 @@
 /**
  * Each node is a Sentinel that names itself as the master, because every node serves. A client whose node
- * dies asks the next one, and stays there.
+ * dies asks another Sentinel, and so moves to that node.
  */
 import { parseAddress } from '../../platform/net/address.js'
 import { NodeDownError, unknownSubcommand, wrongArguments } from './errors.js'

@@ -109,8 +109,8 @@ export class Subscriptions {
           hasBegun = true
           resolve()
         }
-        // If a running watch ends, close the connection so that the client resubscribes. Redis can't end a
-        // single subscription.
+        // If a running watch ends, close the connection so that the client resubscribes. A Redis server can't
+        // end a single subscription.
         const onEnd = (error: unknown): void => (hasBegun ? this.#pipeline.end() : reject(error))
         watches.set(channel, source(access, { onMessages, onEnd }))
       })

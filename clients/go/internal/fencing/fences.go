@@ -12,11 +12,11 @@ import (
 
 var likePermit = regexp.MustCompile(`#\d+$`)
 
-// fence has the keys of one name or permit in lockkeeper_fences.
+// fence has the keys of one name or permit in lockkeeper_fences. Usually the three are equal.
 //
-// Permit 0 of "ticket" and the lock "ticket#0" share a name. So each of the two also has its own key, and ignores a
-// token that the other has stored under the shared name. A token that neither has stored comes from the SQL procedure,
-// and counts for both. For all other names, the three keys are equal.
+// They differ for a name like "ticket#0", which can be a lock, or permit 0 of "ticket". The lock and the permit then
+// each have their own key too, and ignore a token that the other has stored under name. A token that neither has stored
+// comes from the SQL procedure, and counts for both.
 type fence struct{ name, own, other string }
 
 // fences has the rows of one claim. Its methods leave the rows locked until the transaction ends.

@@ -28,8 +28,8 @@ const (
 	// obeyReadOnly restores the read-only setting of a demoted primary, which lib/pq overrides by beginning with READ
 	// WRITE.
 	obeyReadOnly = "select set_config('transaction_read_only', 'on', true) where current_setting('default_transaction_read_only') = 'on'"
-	// requireWritable detects a read-only server up front, because the work could swallow that error. Its rollback
-	// unlocks the table, so that the work's tables are still locked first.
+	// requireWritable fails on a read-only server before the work can swallow that error. It rolls back its table lock
+	// to keep the lock order, in which the work's tables come first.
 	requireWritable = "savepoint lockkeeper; select from lockkeeper_fences where false for share; rollback to lockkeeper; release lockkeeper"
 	readOnly        = "25006"
 	// notSupported is the SQLSTATE of any missing feature, including serializable transactions on a standby.
@@ -69,8 +69,8 @@ type Tx interface {
 // Database adapts a library's connection pool.
 type Database[T Tx] interface {
 	Reader
-	// Begin uses the caller's isolation level for work, and "read committed" otherwise.
-	// If a standby refuses that level, Begin discards the connection.
+	// Begin uses the caller's isolation level if isForWork is set, and "read committed" otherwise. If a standby refuses
+	// the level, Begin discards the connection.
 	Begin(ctx context.Context, isForWork bool) (T, error)
 }
 
@@ -119,7 +119,7 @@ func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Ga
 		}
 		isConflict := conflict.MatchString(stateOf(err))
 		if isConflict && runs > g.Retries {
-			// Above "read committed", a later holder's token shows up only as a conflict, so check for one.
+			// Above "read committed", a stale token shows up only as a conflict, so check the token before giving up.
 			if stale := g.storeToken(ctx, rows); errors.Is(stale, ErrStaleToken) {
 				return notDone(stale)
 			}
@@ -157,11 +157,11 @@ func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) 
 	})
 }
 
-// storeToken commits the claim's token. It writes only in a lock's first transaction.
+// storeToken commits the claim's token, unless it is already stored.
 func (g Guard[T]) storeToken(ctx context.Context, rows fences) error {
 	stored, err := rows.read(ctx, g.DB, "")
-	// A standby refuses this read if serializable is the default. Continue in that case, because only a transaction can
-	// discard the connection.
+	// A standby refuses this read if its default isolation level is serializable. Continue to the transaction, which
+	// can discard the connection.
 	if err != nil && stateOf(err) != notSupported {
 		return err
 	}

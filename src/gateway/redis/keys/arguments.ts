@@ -12,7 +12,10 @@ export function checkArity(words: CommandWords, [min, max = Number.POSITIVE_INFI
   if (words.length - 1 < min || words.length - 1 > max) throw wrongArguments(words[0])
 }
 
-/** Parses as strictly as Redis: no spaces, plus signs or leading zeros, and at most 64 bits. */
+/**
+ * Rejects spaces, plus signs and leading zeros, as Redis does. Values above 2^53 are rounded, so the 64-bit
+ * range check is approximate.
+ */
 export function integerOf(word: string): number {
   if (!/^(0|-?[1-9]\d{0,18})$/.test(word) || Math.abs(Number(word)) > 2 ** 63) throw NOT_AN_INTEGER
   return Number(word)

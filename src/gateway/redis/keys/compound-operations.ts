@@ -1,4 +1,4 @@
-/** Scripts and transactions: several commands on one overlay, which commit in one swap. */
+/** Scripts and transactions: several commands that commit in one compare-and-swap. */
 
 import { KEY_LIMITS } from '../../../protocol/key-calls.js'
 import { EXEC_ABORTED } from '../errors.js'

@@ -69,9 +69,9 @@ const NONE_KNOWN: KnownKeys = new Map()
  * Makes operations atomic and linearizable, for one credential on one connection.
  *
  * An operation is first evaluated against a guess: each key is as this connection left it, or else absent. If
- * it writes, a swap checks the guess and commits. So taking, extending and releasing a lock take one call
- * each. If it writes nothing, or the guess was wrong, it is evaluated again against confirmed keys. No reply
- * is based on an unchecked guess.
+ * it writes, a compare-and-swap checks the guess and commits, so a lock operation usually needs one call. If
+ * it writes nothing, or the guess was wrong, it is evaluated again against the keys' real state. No reply is
+ * based on an unchecked guess.
  */
 export class KeyAccess {
   readonly #options: KeyAccessOptions
@@ -109,8 +109,8 @@ export class KeyAccess {
   }
 
   /**
-   * After `BUSY`, reads the keys and tries again. A wrong guess can make a script's extension look like new
-   * work.
+   * After `BUSY`, reads the keys and tries again: a wrong guess can make a script's lock extension look like
+   * an acquire, which load shedding refuses.
    */
   async #repeatAsHolder(operation: KeyOperation, error: unknown, deadlineMs: number): Promise<RespReply> {
     if (!(error instanceof NodeBusyError)) throw error

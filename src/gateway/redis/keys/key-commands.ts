@@ -1,4 +1,4 @@
-/** The commands on keys. Clients, scripts and transactions all run them against an overlay. */
+/** The commands on keys, whether a client, a script or a transaction runs them. */
 import type { KeyLifetime } from '../../../protocol/key-calls.js'
 import { hasCondition } from '../data-writes.js'
 import { notForLocks, SYNTAX_ERROR, unconditionalSet, unknownCommand, wrongArguments } from '../errors.js'

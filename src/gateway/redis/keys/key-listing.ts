@@ -13,8 +13,8 @@ const { cursorsMax, pageNamesMax, keysPagesMax, replyBytesMax } = REDIS_LIMITS
 const OTHER_DATABASE = /^db[1-9]\d{0,4}\//
 
 /**
- * Maps the newest SCAN cursors to names, because a cursor must be a number. The node keeps them, because
- * clients continue on any pooled connection. They are random, so that another node's cursor is refused.
+ * Maps the newest SCAN cursors, which must be numbers, to names. All connections share the map, because a
+ * client may continue on any pooled connection. Cursors are random, so that another node's cursor is refused.
  */
 export class ScanCursors {
   readonly #names = new Map<string, string>()

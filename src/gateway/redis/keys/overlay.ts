@@ -5,18 +5,16 @@ import { REDIS_LIMITS } from '../limits.js'
 import { PendingToken, UnsupportedError } from '../resp/reply.js'
 
 /**
- * The value shown for a name that is in use in another way, or hidden from the user. It matches no client's
- * value.
+ * The value shown for a name that the user may not read, or that is in use but not as a Redis key. It matches
+ * no client's value.
  */
 const HIDDEN_VALUE = `lockkeeper:taken:${randomUUID()}`
 /**
- * The TTL reported for a name that is in use in another way. It is short, because some clients sleep for as
- * long as PTTL says.
+ * The TTL reported for a name that is in use but not as a Redis key. It is short, because some clients sleep
+ * for as long as PTTL says.
  */
 const TAKEN_TTL_MS = 100
-/**
- * A client that is woken by a message gets a longer TTL, because it polls only in case the message is lost.
- */
+/** A client that waits on a channel gets a longer TTL, because it polls only in case a message is lost. */
 const TAKEN_TTL_MS_IF_WOKEN = 10_000
 
 export interface KnownKey {
@@ -48,8 +46,8 @@ export class Overlay {
    */
   isWokenByRelease = false
   /**
-   * PUBLISH is allowed only along with an attempted release, because subscribers watch the locks and never
-   * get the message itself.
+   * PUBLISH is allowed only along with an attempted release. Its message is dropped: subscribers are notified
+   * of the release instead.
    */
   publishes = false
   releases = false
@@ -78,7 +76,7 @@ export class Overlay {
     }
   }
 
-  /** Returns the value, or null. A key must be examined before it is put. */
+  /** Returns the value, or null. `put` refuses a key that has not been examined. */
   examine(name: string): string | null {
     this.#examined.add(name)
     return this.#exists(name)
@@ -155,7 +153,7 @@ export class Overlay {
   }
 
   /**
-   * Returns the holder for a put that keeps the value. A user who changes another user's key becomes its new
+   * Returns undefined if the key keeps its holder. A user who changes another user's key becomes its new
    * holder.
    */
   #keptHolder(name: string): PendingToken | undefined {

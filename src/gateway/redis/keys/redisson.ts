@@ -51,16 +51,16 @@ export function isSideKey(key: string): boolean {
 }
 
 /**
- * True for the DEL that Redisson sends after each unlock. It can be ignored, because the next unlock replaces
- * the latch.
+ * True for the DEL with which Redisson removes an unlock's latch key. It can be ignored, because the next
+ * unlock replaces the latch.
  */
 export function removesLatch(words: CommandWords): boolean {
   return words.length === 2 && words[0].toUpperCase() === 'DEL' && LATCH.test(words[1]!)
 }
 
 /**
- * Performs a script's command on a side key of `lock`, the script's first key. Returns undefined for other
- * commands. The lock stores the id of its last unlock, so any node recognizes a retry.
+ * Performs a script's command on Redisson's channel or latch for `lock`, the script's first key. Returns
+ * undefined for other commands. The lock stores the id of its last unlock, so any node recognizes a retry.
  */
 export function sideKeyReply(
   overlay: Overlay,

@@ -17,7 +17,7 @@ const LIBRARIES = new Map([
   ['math', MATH_LIBRARY],
 ])
 
-/** Turns expressions into closures. Each spends a step when it runs. */
+/** Turns expressions into closures. Each closure spends one step of the script's budget. */
 export class ExpressionCompiler {
   constructor(
     private readonly scope: LuaScope,

@@ -45,7 +45,10 @@ export class LuaArguments {
     return table
   }
 
-  /** Charges for a string after it was built. Use it only if the string is no longer than an argument. */
+  /**
+   * Charges the step budget for a string that is already built. This is safe only if the string is no longer
+   * than an argument.
+   */
   made(text: string): [string] {
     this.run.allocate(text.length)
     return [text]

@@ -26,7 +26,6 @@ export class StatementCompiler {
     this.#expressions = new ExpressionCompiler(scope, (node) => this.#function(node))
   }
 
-  /** Compiles the body of a script or a function. */
   body(node: Lua.Chunk | Lua.FunctionDeclaration): (frame: LuaFrame) => readonly LuaValue[] {
     const execute = this.#block(node)
     return (frame) => afterLoop(execute(frame)) ?? NOTHING

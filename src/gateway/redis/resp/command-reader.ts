@@ -129,8 +129,8 @@ function protocolError(problem: string): RespError {
 }
 
 /**
- * `words` is the command so far. No lock has such a large value, so a script or a plain `SET` also counts as
- * a data write.
+ * Returns the error for an oversized command. A script or a plain `SET` is logged as a data write, because no
+ * lock's value is so large.
  */
 function tooLargeCommand(words: readonly string[]): RespError {
   const refusal = tooLarge(`${commandBytesMax} bytes`)

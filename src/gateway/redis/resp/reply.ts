@@ -15,7 +15,7 @@ export class RespStatus {
  */
 export class RespError {
   /**
-   * @param text begins with an error code. Scripts see `ERR`, which clients receive as `REFUSED`.
+   * @param text begins with an error code. Clients receive `ERR` as `REFUSED`, except from a `ProbeError`.
    * @param limit describes the exceeded limit, for the log
    */
   constructor(
@@ -89,8 +89,8 @@ export function sizeOfReply(reply: RespReply): number {
 }
 
 /**
- * Replaces `ERR` with `REFUSED`, so that phpredis throws. For `ERR` it returns `false`, which programs ignore
- * or mistake for a busy lock.
+ * Replaces `ERR` with `REFUSED`, except in a `ProbeError`. phpredis throws for `REFUSED`, but returns `false`
+ * for `ERR`, which programs ignore or mistake for a busy lock.
  */
 function sentText(error: RespError): string {
   return error instanceof ProbeError ? error.text : error.text.replace(/^ERR /, 'REFUSED ')
