@@ -210,7 +210,7 @@ export class Requests {
 
   #offer(session: Session, command: Acquire, offered: Offer): CommandReply {
     if (!this.#lifecycle.rules.hasSchedules) return refusals.UNSUPPORTED
-    // The offer's run may leave a cooldown, so there must be room for an attribute.
+    // A scheduled run may leave a cooldown on its name, which counts against the limit of name attributes.
     const checkRoom = (): Refused | undefined =>
       this.#lifecycle.checkAttributes() ?? this.#checkRoom(session, command)
     return offer(this.#lifecycle, session, { ...command, offer: offered }, checkRoom)

@@ -45,7 +45,7 @@ export class GatewayServing {
   readonly #logger: Logger
   readonly #auditLog: AuditLog | undefined
   /**
-   * The certificates of the gateway's client port. The core reads them only to report their expiry, and to
+   * The certificates of the gateway's client port. The core uses this field to report their expiry, and to
    * refuse their revocation.
    */
   readonly credentials: CredentialFiles | undefined

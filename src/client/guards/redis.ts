@@ -49,8 +49,8 @@ export class RedisGuard implements FenceStore {
   readonly #keyPrefix: string
   readonly #finder: RedisKeyFinder
   /**
-   * Keeps a claim's commands in order. The key is its first fence, and the promise resolves when its latest
-   * command is sent.
+   * Keeps the commands of each claim in order. It maps a claim's first fence to a promise that resolves when
+   * the claim's latest command has been sent.
    */
   readonly #sent = new Map<string, Promise<unknown>>()
 

@@ -7,7 +7,7 @@ import { LIMITS } from './limits.js'
 export const REFUSAL_CODES = [
   'TIMEOUT', // The wait limit has passed, or the name was not free and `waitMs` was 0.
   'CANCELLED', // The request's own session has cancelled it.
-  'NOT_HELD', // The session holds no claim with that token.
+  'NOT_HELD', // What the request refers to does not exist, such as a claim with that token.
   'SESSION_EXPIRED', // The session has expired or was closed.
   'SESSION_UNKNOWN', // No session ever had this id.
   'SESSION_FOREIGN', // The key does not match the session.

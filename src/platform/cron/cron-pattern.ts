@@ -33,7 +33,7 @@ export class CronPattern {
   readonly #weeksByWeekday: readonly ReadonlySet<number>[]
   readonly #needsBothDayFields: boolean
 
-  /** @throws InputError whose message continues the caller's "cron '…'" */
+  /** @throws InputError The message lacks the expression, which the caller puts in front of it. */
   constructor(fiveOrSixFields: readonly string[]) {
     const fields = fiveOrSixFields.map((field) => field.toUpperCase().replaceAll('?', '*'))
     const [second, minute, hour, day, month, weekday] = (

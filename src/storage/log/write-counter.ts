@@ -12,9 +12,11 @@ import { SyncedFile } from './synced-file.js'
 export const WRITE_COUNTER = 'write-counter'
 const UNFINISHED = `${WRITE_COUNTER}.unfinished`
 /**
- * The format byte of each of the two synced slots. The 3 makes release 0.2.0 refuse the directory. The 1
- * keeps a slot readable for release 0.1.0, which would otherwise repair the directory instead of refusing it
- * (see `encodeConvertedIdentity`).
+ * The format byte of each of the two synced slots. They differ so that old releases leave the directory
+ * untouched.
+ *
+ * Release 0.2.0 refuses the directory when it sees the 3. Release 0.1.0 needs the 1: without a readable slot
+ * it would start a repair, and never reach the check that refuses the directory (`encodeConvertedIdentity`).
  */
 const FIRST_BYTES = [1, 3] as const
 const NUMBER_BYTES = 6

@@ -35,7 +35,11 @@ class BaseTurn:
             raise claim.loss()
 
     async def _take(self) -> Claim | wire.AcquireResponse:
-        """Acquires the claim. If a grant would mark the work as begun, a failed acquire is withdrawn as "not done"."""
+        """Acquires the claim.
+
+        An acquire that fails here may still have been granted. For work that counts as begun at its grant, the
+        cluster is then told that the work was not done.
+        """
         self._session, is_reserved, failures = self._core.session(), False, itertools.count()
         try:
             while True:

@@ -45,7 +45,8 @@ export enum ClaimMode {
   ONCE = 5,
   /**
    * WORK - One holder does the work and records its outcome with Finish. Other callers get that result, or `(unknown)` if the
-   * claim ends without one. One name only. A new key that clearly lacks an id is refused with INVALID.
+   * claim ends without one. One name only. A new name that clearly lacks an id, such as `order/undefined`, gets
+   * INVALID.
    */
   WORK = 6,
   /**
@@ -85,7 +86,7 @@ export enum RefusalCode {
   SESSION_EXPIRED = 4,
   /** SESSION_UNKNOWN - There was never a session with this id. */
   SESSION_UNKNOWN = 5,
-  /** SESSION_FOREIGN - The session key is wrong. */
+  /** SESSION_FOREIGN - The session key is wrong, or another user's. */
   SESSION_FOREIGN = 6,
   /** STALE_REQUEST - The slot has already been used for a request with a higher seq. */
   STALE_REQUEST = 7,
@@ -229,9 +230,12 @@ export enum AccessEffect {
 
 export enum AccessVerb {
   UNSPECIFIED = 0,
-  /** ACQUIRE - Covers Acquire, Update and Downgrade. A session may always release what it holds. */
+  /**
+   * ACQUIRE - Covers Acquire, AcquireAny, Update, Downgrade, and leaving a successor, cooldown or result. A plain Release is
+   * always allowed.
+   */
   ACQUIRE = 1,
-  /** READ - Covers GetName, ListNames and ListClaims. ListSessions needs it for all names. */
+  /** READ - Covers GetName, ListNames, ListClaims and ListSchedules. ListSessions needs it for all names. */
   READ = 2,
   WATCH = 3,
   /** RELEASE_OTHERS - Covers RequestRelease. */
@@ -269,8 +273,8 @@ export interface OpenSessionRequest {
   key: number;
   /**
    * Requests a session that opens even if the cluster is full. It has a TTL of 10 seconds, and serves only
-   * ForceRelease, RequestRelease, Suspend, Resume, Resize, Settle, RunSchedule and ForgetSchedule, in slot 0. A client
-   * that may do none of these gets an ordinary session, as do all clients below feature level 5.
+   * ForceRelease, RequestRelease, Suspend, Resume, Resize, Settle, RunSchedule and ForgetSchedule, in slot 0. The
+   * session is an ordinary one if the client may call none of these, or below feature level 5.
    */
   forInterventions?: boolean | undefined;
 }
@@ -290,10 +294,9 @@ export interface KeepAliveRequest {
 export interface KeepAliveResponse {
   ttlMs: number;
   /**
-   * Notices about the session's claims. Each response repeats the newest 64 losses. Requests to release are repeated
-   * while the claim is held, but only by nodes that were running when the request was made. A response has up to 64
-   * such requests, and the next response has the next ones. This is unset in an Attach stream, which delivers notices
-   * itself.
+   * Notices about the session's claims. Each response repeats the newest 64 losses. Release requests are repeated while
+   * the claim is held, but only by nodes that were running when they were made. A response has up to 64 release
+   * requests; later responses have the rest. Unset in an Attach stream, which delivers notices itself.
    */
   notices: ClaimNotice[];
 }
@@ -345,8 +348,8 @@ export interface AcquireRequest {
   /** Data that other clients can read, such as a leader's value or a group member's address. */
   data: string;
   /**
-   * The task within this session that makes the claim. A circular wait among its tasks is refused with DEADLOCK. Claims
-   * without an owner are independent.
+   * The task within this session that makes the claim. A circular wait among the session's tasks is refused with
+   * DEADLOCK. Claims without an owner are independent.
    */
   owner: string;
   /**
@@ -359,23 +362,20 @@ export interface AcquireRequest {
   /** Takes the names from their holders, who are notified, and goes to the front of the queue. Exclusive claims only. */
   steal: boolean;
   /**
-   * The token of this session's shared claim on the same names, to upgrade to an exclusive claim with a new token.
+   * Upgrades this session's shared claim with this token, on the same names, to an exclusive claim with a new token.
    * Refused with DEADLOCK if another holder waits to upgrade.
    */
   upgradeToken: number;
   /** If this holder is lost, nobody is granted its names for this long, so that its work can finish. Up to 31 days. */
   lockDelayMs: number;
   /**
-   * If the claim ends early, nobody is granted its names, this client included, until this long after the grant. Up to
+   * Even if the claim ends sooner, nobody gets its names, this client included, until this long after the grant. Up to
    * 31 days.
    */
   minHoldMs: number;
   /** With PERMITS: how many to acquire, up to 1,024. */
   permits: number;
-  /**
-   * With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it
-   * was resized.
-   */
+  /** With PERMITS: the total permits, up to 65,536. All claims on the name must agree, unless the semaphore was resized. */
   capacity: number;
   /**
    * With WORK: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another
@@ -427,8 +427,8 @@ export interface ScheduleOffer {
   /** The minimum wall-clock time between the starts of two runs. Up to 31 days. */
   atLeastMs: number;
   /**
-   * If true, a run that cannot begin on time waits instead of being skipped. The newest offer determines this and
-   * `at_least_ms`.
+   * If true, a run that cannot begin on time waits instead of being skipped. This and `at_least_ms` follow the newest
+   * offer.
    */
   queueWhenLate: boolean;
 }
@@ -447,8 +447,8 @@ export interface AcquireResponse {
     | undefined;
   /**
    * With WORK or SCHEDULE, after a wait: the work is reserved for this caller, but must not begin yet. Resend the
-   * request with the next seq. This extra round trip keeps work from being granted to a dead waiter, which would make
-   * its outcome unknown. A scheduled run is reserved for two seconds, and the next request may wait again.
+   * request with the next seq. This proves that the caller is alive, because granting to a dead one would leave the
+   * outcome unknown. A scheduled run is reserved for two seconds, and the next request may wait again.
    */
   askAgain?:
     | boolean
@@ -522,10 +522,7 @@ export interface ReleaseRequest {
   cooldownMs: number;
   /** With WORK: the result. Finish can also record it after the claim has ended. */
   result: string;
-  /**
-   * How long the result is stored, from 1 ms to 31 days. If a result lacks this, the request gets INVALID and the claim
-   * stays held.
-   */
+  /** How long the result is stored, from 1 ms to 31 days. A result without it gets INVALID, and the claim stays held. */
   resultTtlMs: number;
 }
 
@@ -599,7 +596,10 @@ export interface FinishRequest {
 }
 
 export interface FinishResponse {
-  /** True if the outcome was recorded. Otherwise the key has another holder or record, or none, and nothing was changed. */
+  /**
+   * True if the outcome was recorded. False if the key has another holder, another record or no record; nothing was
+   * changed.
+   */
   recorded: boolean;
 }
 
@@ -670,9 +670,8 @@ export interface ResizeRequest {
   seq: number;
   name: string;
   /**
-   * The new capacity, from 1 to 65,536. It overrides that of current and future claims, and persists while the name is
-   * unused. A claim for more permits is refused with CONFLICT; one that is already waiting, once it is first in the
-   * queue.
+   * The new capacity, from 1 to 65,536. It overrides the `capacity` of current and future claims, and persists while
+   * the name is unused. A claim that exceeds it gets CONFLICT; a waiting claim gets that when it is first in the queue.
    */
   capacity: number;
   /**
@@ -704,7 +703,7 @@ export interface SettleRequest {
   note: string;
   /** If set, the stored result must have this token, or the request gets CONFLICT. */
   token: number;
-  /** If set, a key without a record gets the result for this long, up to 31 days. */
+  /** If set, a key without a record stores the result for this long, up to 31 days. */
   ttlMs: number;
 }
 
@@ -726,8 +725,8 @@ export interface RunScheduleRequest {
    */
   name: string;
   /**
-   * Set this instead of `name` to choose the time. Older nodes then see no name, and refuse rather than ignore the
-   * time.
+   * Set this instead of `name` to choose the due time. Older nodes then refuse for lack of a name, rather than ignore
+   * the time.
    */
   earlier?: EarlierRun | undefined;
 }
@@ -881,7 +880,7 @@ export interface Refusal {
 
 export interface GetNameRequest {
   name: string;
-  /** If set, `wait_reason` explains this session's first waiting claim, or else a hypothetical new exclusive one. */
+  /** If set, `wait_reason` is for this session's first waiting claim, or, without one, for a new exclusive claim. */
   sessionId?: number | undefined;
 }
 
@@ -903,9 +902,9 @@ export interface ListNamesRequest {
 
 export interface ListNamesResponse {
   names: NameState[];
-  /** More names may follow. If the client may read none of them, an empty last page follows. */
+  /** More names may follow. The next page is empty if the client may read none. */
   hasMore: boolean;
-  /** Whether the policy hides names with this prefix from the client, regardless of which names are in use. */
+  /** Whether the policy hides names with this prefix from the client, even if none is in use. */
   hidden: HiddenNames;
 }
 
@@ -923,7 +922,7 @@ export interface ListClaimsRequest {
 
 export interface ListClaimsResponse {
   claims: ClaimState[];
-  /** There are more claims after these. */
+  /** More claims follow. */
   hasMore: boolean;
 }
 
@@ -936,7 +935,7 @@ export interface ListSessionsRequest {
 
 export interface ListSessionsResponse {
   sessions: SessionState[];
-  /** There are more sessions after these. */
+  /** More sessions follow. */
   hasMore: boolean;
 }
 
@@ -1001,8 +1000,8 @@ export interface ScheduleTime {
   /** False if no host offers this time any more. */
   hasHost: boolean;
   /**
-   * Set if other schedulers read this expression differently, so a new schedule would be refused. The text suggests a
-   * spelling.
+   * Set if other schedulers read this expression differently. New schedules cannot use it, and the text suggests
+   * another spelling.
    */
   problem: string;
 }
@@ -1011,7 +1010,7 @@ export interface ScheduleRun {
   outcome: RunOutcome;
   /** The run's due time; 0 with `every_ms`, or if the host has its own scheduler. */
   dueMs: number;
-  /** If set, this entry covers all times from this one to `due_ms`. */
+  /** If set, this entry covers all due times from this time to `due_ms`. */
   firstDueMs: number;
   /** These four are empty for a skipped run. `host` is the offer's label, or else its session's. */
   token: number;
@@ -1066,8 +1065,8 @@ export interface ResultUser {
 }
 
 /**
- * Skips keys that are running or unknown, or for which the caller lacks the permission `force`. A request may be
- * repeated at any node: it never deletes a result stored after `up_to` was issued.
+ * Skips keys whose work is running or `(unknown)`, or for which the caller lacks the permission `force`. A request may
+ * be repeated at any node: it never deletes a result stored after `up_to` was issued.
  */
 export interface ForgetResultsRequest {
   /** The keys' prefix, which must not be empty. */
@@ -1092,7 +1091,7 @@ export interface ForgetResultsResponse {
 /**
  * From feature level 2, stored results have their own quota. Each counts as its size, but at least 64 bytes. A WORK
  * claim reserves 64 bytes, or is refused with LIMIT. From level 8, if several users have results, a user with over half
- * of the quota cannot use its last tenth.
+ * of the quota cannot use the last 10%.
  */
 export interface ResultUsage {
   count: number;
@@ -1138,20 +1137,20 @@ export interface NameState {
     | string
     | undefined;
   /**
-   * The key to settle, if its outcome is `unknown`. It equals `name`, unless the name is a marker that a 0.9.0 client
-   * left for the key.
+   * The key to pass to Settle, if its outcome is unknown. It equals `name`, unless `name` is a 0.9.0 client's marker,
+   * `KEY#running`.
    */
   unknownKey?:
     | string
     | undefined;
-  /** Why the first waiter is not granted. Absent in watches, and on 0.10.0 nodes. */
+  /** Why the first waiter must wait. Absent in watches, and on 0.10.0 nodes. */
   waitReason?: WaitReason | undefined;
 }
 
 /** Why a claim cannot be granted yet. */
 export interface WaitReason {
   /**
-   * The blocking name: the requested one if it blocks, or else another of the claim's names. Empty if the caller may
+   * The name that blocks the claim: preferably the requested one, or else another of its names. Empty if the caller may
    * not read it.
    */
   name: string;
@@ -1234,7 +1233,7 @@ export interface SessionState {
   /** How many claims the session holds, and how many wait. */
   heldCount: number;
   waitingCount: number;
-  /** The client that opened the session. Set only if it has a name, and the caller has the permission `admin`. */
+  /** The user who opened the session. Set only if it is named, and the caller has the permission `admin`. */
   user?: string | undefined;
 }
 
@@ -1247,8 +1246,8 @@ export interface WatchRequest {
 /** The first response comes at once, even if nothing is new. */
 export interface WatchResponse {
   /**
-   * The full state. Set in the first response without `after_revision`, and whenever changes may have been missed
-   * because this node no longer has them.
+   * The full state. Set in the first response if `after_revision` is unset, and whenever this node no longer has the
+   * missed changes.
    */
   state: NameState | undefined;
   changes: ClaimChange[];
@@ -1324,10 +1323,7 @@ export interface GetStatusResponse {
   results:
     | ResultUsage
     | undefined;
-  /**
-   * The healthy voter with the highest priority becomes the leader. Absent if this node's configuration has no
-   * priorities.
-   */
+  /** This node's priority; the healthy voter with the highest leads. Absent if its configuration has no priorities. */
   leaderPriority?:
     | number
     | undefined;
@@ -1432,8 +1428,8 @@ export interface PromoteMemberResponse {
 export interface RemoveMemberRequest {
   id: number;
   /**
-   * Keeps the node's certificates valid, because it is about to rejoin as its next incarnation. Otherwise they are
-   * revoked, from feature level 5.
+   * Keeps the node's certificates valid, because it will rejoin under a new member id. Otherwise they are revoked, from
+   * feature level 5.
    */
   rejoins?: boolean | undefined;
 }
@@ -1604,15 +1600,15 @@ export interface AccessRole {
 export interface AccessQuota {
   sessions: number;
   /**
-   * The number of names across the user's held and waiting claims. Each cooldown and stored result that its claims left
-   * also counts as one, until it ends.
+   * The number of names in the user's held and waiting claims, plus the unexpired cooldowns and stored results that its
+   * claims left behind.
    */
   names: number;
   /** The number of waiting claims. */
   waiters: number;
   /** This and `requests_per_second` apply per node. */
   watches: number;
-  /** Renewals, releases and cancellations are not counted. */
+  /** Renewals, releases, cancellations and Finish are not counted. */
   requestsPerSecond: number;
   /** The user's share of the result quota, up to 4 GiB: see ResultUsage. Needs feature level 8. */
   resultBytes: number;
@@ -11865,8 +11861,8 @@ export const LockkeeperService = {
   /**
    * Waits in the queue of one or more names, and returns when the claim is granted.
    *
-   * The claim keeps its place if the call ends without a reply, even if the client cancelled it. A node cannot tell
-   * that from a broken connection, after which the request is resent. To leave the queue, call Cancel.
+   * The claim keeps its place if the call ends without a reply. A cancelled call looks like a broken connection, after
+   * which the request is resent. To leave the queue, call Cancel.
    */
   acquire: {
     path: "/lockkeeper.v1.Lockkeeper/Acquire" as const,
@@ -11997,8 +11993,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): ResizeResponse => ResizeResponse.decode(value),
   },
   /**
-   * Lets an operator record the outcome of work that is `(unknown)`. Needs the permissions `acquire` and `force`, and
-   * feature level 7.
+   * Records the outcome of work whose result is `(unknown)`. Needs the permissions `acquire` and `force`, and feature
+   * level 7.
    */
   settle: {
     path: "/lockkeeper.v1.Lockkeeper/Settle" as const,
@@ -12072,8 +12068,8 @@ export const LockkeeperService = {
     responseDeserialize: (value: Buffer): ListResultUsersResponse => ListResultUsersResponse.decode(value),
   },
   /**
-   * Counts or deletes finished keys, a page at a time. A deleted key's work can run again. Needs the permission `force`
-   * for the prefix, and feature level 8 to delete.
+   * Counts or deletes stored results, a page at a time. Work whose result is deleted can run again. Needs the
+   * permission `force` for the prefix, and feature level 8 to delete.
    */
   forgetResults: {
     path: "/lockkeeper.v1.Lockkeeper/ForgetResults" as const,
@@ -12337,8 +12333,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   /**
    * Waits in the queue of one or more names, and returns when the claim is granted.
    *
-   * The claim keeps its place if the call ends without a reply, even if the client cancelled it. A node cannot tell
-   * that from a broken connection, after which the request is resent. To leave the queue, call Cancel.
+   * The claim keeps its place if the call ends without a reply. A cancelled call looks like a broken connection, after
+   * which the request is resent. To leave the queue, call Cancel.
    */
   acquire: handleUnaryCall<AcquireRequest, AcquireResponse>;
   /**
@@ -12370,8 +12366,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    */
   resize: handleUnaryCall<ResizeRequest, ResizeResponse>;
   /**
-   * Lets an operator record the outcome of work that is `(unknown)`. Needs the permissions `acquire` and `force`, and
-   * feature level 7.
+   * Records the outcome of work whose result is `(unknown)`. Needs the permissions `acquire` and `force`, and feature
+   * level 7.
    */
   settle: handleUnaryCall<SettleRequest, SettleResponse>;
   /** Triggers a run of a schedule now. Needs the permission `force`, and feature level 8. */
@@ -12391,8 +12387,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    */
   listResultUsers: handleUnaryCall<ListResultUsersRequest, ListResultUsersResponse>;
   /**
-   * Counts or deletes finished keys, a page at a time. A deleted key's work can run again. Needs the permission `force`
-   * for the prefix, and feature level 8 to delete.
+   * Counts or deletes stored results, a page at a time. Work whose result is deleted can run again. Needs the
+   * permission `force` for the prefix, and feature level 8 to delete.
    */
   forgetResults: handleUnaryCall<ForgetResultsRequest, ForgetResultsResponse>;
   /** Returns who holds a name and who waits for it. Linearizable. */

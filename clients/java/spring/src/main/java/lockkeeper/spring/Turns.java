@@ -16,8 +16,9 @@ import lockkeeper.LockkeeperException;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 
 /**
- * Keeps other hosts from repeating a run that has just begun here. A minimum hold would also block
- * this host's next runs, so the host briefly holds a second lock instead: the job's turn.
+ * Keeps other hosts from repeating a run that has just begun here. In addition to the job's lock,
+ * the host briefly holds a lock called the job's turn. Keeping the job's lock for longer would also
+ * work, but would block this host's own next runs.
  */
 final class Turns {
   /**
