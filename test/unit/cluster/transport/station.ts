@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events'
-import { createServer } from 'node:net'
 import type { NodeId } from '../../../../raft/index.js'
+import { freeAddresses } from '../../../../src/cli/local-cluster/free-ports.js'
 import type { LEVELS } from '../../../../src/cluster/transport/generated.js'
 import { EMPTY_PEER_DIRECTORY } from '../../../../src/cluster/transport/hello.js'
 import { PeerTransport } from '../../../../src/cluster/transport/index.js'
@@ -94,11 +94,7 @@ export async function stopStations(): Promise<void> {
 
 /** Free addresses of this machine, for the nodes 1, 2, … */
 export async function addressesFor(count: number): Promise<Map<NodeId, string>> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => once(server, 'listening')))
-  const ports = servers.map((server) => (server.address() as { port: number }).port)
-  await Promise.all(servers.map((server) => once(server.close(), 'close')))
-  return new Map(ports.map((port, k) => [k + 1, `127.0.0.1:${port}`]))
+  return new Map((await freeAddresses(count)).map((address, k) => [k + 1, address]))
 }
 
 export function commit(n: number): PeerItem {

@@ -433,7 +433,9 @@ function peerProcess(addresses: ReadonlyMap<NodeId, string>) {
     const logger = pino({ level: 'silent' })
     const transport = new PeerTransport({ self: 2, clusterId: 'blue', address: peers.get(2), listen: peers.get(2), connectionsMax: 8, roundTripMsMax: 20, level: 1, disk: 2, clock: systemClock, random: Math.random, logger })
     transport.update({ ...EMPTY_PEER_DIRECTORY, addresses: peers })
-    await transport.start({ onItem: (from, item) => transport.send(from, item), onConnected() {}, onDisconnected() {}, onHello() {}, onGreeted() {}, onFencedOff() {}, remember() {}, lastIndex: () => 0 })`
+    // An echo would be dropped until this side's own connection is welcomed.
+    const connected = Promise.withResolvers()
+    await transport.start({ onItem: (from, item) => connected.promise.then(() => transport.send(from, item)), onConnected: connected.resolve, onDisconnected() {}, onHello() {}, onGreeted() {}, onFencedOff() {}, remember() {}, lastIndex: () => 0 })`
   const process_ = spawn(process.execPath, ['--input-type=module', '-e', script], {
     stdio: ['ignore', 'inherit', 'inherit'],
   })
