@@ -123,8 +123,7 @@ export class Node {
     const laggingClock = new LaggingClockLog(logger, clock)
     const garbage = new CatchUpGarbage(replica, heap)
     return {
-      // Deliver replies before events, because a `queued` reply registers its request for the event that
-      // decides the claim.
+      // Replies come first, because a `queued` reply registers its request for the claim's later event.
       onApplied: (applied) => {
         steadySessions.onApplied(applied)
         proposals.onApplied(applied)

@@ -55,7 +55,7 @@ const WIDTHS: Readonly<Record<string, number>> = {
 const WRAPPED = /^(raft|src|clients\/(go|java\/(client|spring)))\//
 const GENERATED = /generated\.|\/wire\/.*\.(ts|go)$|\/v1\/lockkeeper\.ts$/i
 /** A table, a diagram or a directive loses its meaning if it is wrapped. */
-const UNWRAPPABLE = /^\s*(\/\/|\*) +(\||biome-ignore |\S.* {3})/
+const UNWRAPPABLE = /^\s*(\/\/|\*) (\||biome-ignore | {4}|.*\S {3})/
 
 export function longComments(files: readonly TextFile[]): string[] {
   return files.flatMap(({ path, text }) => {
