@@ -5,7 +5,7 @@ import { declares, partOf, runsAlone, sharedFolderOf, testFiles, tierOf } from '
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
 /** A change to Raft or the machine needs thousands: npm run simulate. Only the full run draws new ones. */
-const SEEDS = { unit: 2, gate: 8, checkers: 24, full: 200 } as const
+const SEEDS = { unit: 2, gate: 2, checkers: 24, full: 200 } as const
 
 /** The jobs of a tier, in the gate or in the full run. */
 export function jobsOf(tier: string, isFull: boolean): Job[] {

@@ -172,7 +172,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.ok((await client.call('lock', { name })) > 0)
   })
 
-  scenario('reads files in UTF-8, and names one that has another encoding', async (language) => {
+  fullScenario('reads files in UTF-8, and names one that has another encoding', async (language) => {
     const folder = emptyFolder()
     cpSync(cluster.tls, folder, { recursive: true, dereference: true })
     writeFileSync(join(folder, 'token'), await tokenUntil(Date.now() + 3_600_000))
@@ -222,7 +222,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     await assert.rejects(connectOnce('Java', address, { env, connectTimeoutMs: 20_000 }), /underscore/)
   })
 
-  scenario('says what is wrong with its certificates', async (language) => {
+  fullScenario('says what is wrong with its certificates', async (language) => {
     const withTls = (directory: string) =>
       connectOnce(language, cluster.addresses, {
         env: { LOCKKEEPER_TLS: directory },

@@ -1,3 +1,4 @@
+// runner: full-only
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe } from 'node:test'

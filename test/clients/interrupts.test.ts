@@ -1,3 +1,4 @@
+// runner: full-only
 /** Cancels a call, or breaks its connection, at its first message, then at its second, and so on. */
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'

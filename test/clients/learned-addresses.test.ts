@@ -1,3 +1,4 @@
+// runner: full-only
 /** Each client is given only a tunnel to the cluster 'local'. Its node advertises an address that the test can point anywhere. */
 import assert from 'node:assert/strict'
 import { after, before, describe } from 'node:test'

@@ -117,7 +117,7 @@ describe('all clients keep their locks and increment one guarded row', {
     }),
   )
 
-  it('during a rolling restart', () =>
+  fullTest('during a rolling restart', () =>
     during('restart', async (progress) => {
       for (const node of network.cluster.nodes) {
         await node.stop()
@@ -125,5 +125,6 @@ describe('all clients keep their locks and increment one guarded row', {
         await network.cluster.settled()
         await progress()
       }
-    }))
+    }),
+  )
 })

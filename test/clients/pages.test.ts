@@ -51,27 +51,30 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
 
   it('the page on Python works word for word', async () => void (await followPython()))
 
-  it('the recipe for FastAPI loses no deposit, also with more requests than the server has threads', async () => {
-    const [recipe] = blocksOf('docs/use/python.md', { heading: 'Lock around a session of SQLAlchemy' })
-    const cwd = emptyFolder()
-    writeFileSync(join(cwd, recipe!.file!), recipe!.code)
-    await database.pool.query('create table accounts as select 1 as id, 0 as balance')
-    const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: node.address, DATABASE_URL: database.url }
-    await using server = new Program('uvicorn', ['accounts:app', '--port', '0'], { cwd, env })
-    const url = await eventually(
-      'the server listens',
-      STEP_MS_MAX,
-      () => /http:\/\/[\d.:]+/.exec(server.stderr)?.[0],
-    )
-    const deposit = async () =>
-      (await fetch(`${url}/accounts/1/deposits?amount=1`, { method: 'POST' })).json()
-    const balances = await Promise.all(Array.from({ length: 50 }, deposit))
-    assert.deepEqual(new Set(balances), new Set(Array.from({ length: 50 }, (_, k) => k + 1)))
-    assert.deepEqual((await database.pool.query('delete from accounts returning balance')).rows, [
-      { balance: 50 },
-    ])
-    await database.pool.query('drop table accounts')
-  })
+  fullTest(
+    'the recipe for FastAPI loses no deposit, also with more requests than the server has threads',
+    async () => {
+      const [recipe] = blocksOf('docs/use/python.md', { heading: 'Lock around a session of SQLAlchemy' })
+      const cwd = emptyFolder()
+      writeFileSync(join(cwd, recipe!.file!), recipe!.code)
+      await database.pool.query('create table accounts as select 1 as id, 0 as balance')
+      const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: node.address, DATABASE_URL: database.url }
+      await using server = new Program('uvicorn', ['accounts:app', '--port', '0'], { cwd, env })
+      const url = await eventually(
+        'the server listens',
+        STEP_MS_MAX,
+        () => /http:\/\/[\d.:]+/.exec(server.stderr)?.[0],
+      )
+      const deposit = async () =>
+        (await fetch(`${url}/accounts/1/deposits?amount=1`, { method: 'POST' })).json()
+      const balances = await Promise.all(Array.from({ length: 50 }, deposit))
+      assert.deepEqual(new Set(balances), new Set(Array.from({ length: 50 }, (_, k) => k + 1)))
+      assert.deepEqual((await database.pool.query('delete from accounts returning balance')).rows, [
+        { balance: 50 },
+      ])
+      await database.pool.query('drop table accounts')
+    },
+  )
 
   fullTest('pip also installs from a wheel and from git', async () => {
     const run = await followPython()
@@ -88,7 +91,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
       )
   })
 
-  it('the programs of the page on Java work word for word', async () => {
+  fullTest('the programs of the page on Java work word for word', async () => {
     await buildJava()
     await follow('docs/use/java.md')
   })
@@ -129,7 +132,7 @@ with lockkeeper.connect() as keeper:
       assert.equal((await node.other.get(`leader/${page}`)).holderCount, 0)
     })
 
-  it('the page on Go works word for word, and SIGTERM leaves the key of its charge free', async () => {
+  fullTest('the page on Go works word for word, and SIGTERM leaves the key of its charge free', async () => {
     const run = await follow('docs/use/go.md')
     const output = await run(`
       sed 's,charge/18,charge/stopped,' charge.go >next.go

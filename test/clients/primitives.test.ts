@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { fullTest } from '../support/full-run.js'
 import { ClientDriver, connectAll, FULL_CLIENTS, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
@@ -199,7 +200,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
     }
   })
 
-  it('does not take over the strict work of a closed client of any language', async () => {
+  fullTest('does not take over the strict work of a closed client of any language', async () => {
     await using others = await connectAll(node.address)
     await using closed = await connectAll(node.address, { ttlMs: 5_000 })
     const trials = closed.map(async (client, k) => {

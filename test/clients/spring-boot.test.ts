@@ -8,7 +8,7 @@ import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
-import { LEFT_TO_FULL_RUN } from '../support/full-run.js'
+import { fullTest } from '../support/full-run.js'
 import { eventually } from '../support/harness/eventually.js'
 import { Program } from '../support/harness/program.js'
 import { blocksOf } from '../support/pages.js'
@@ -62,7 +62,7 @@ describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () =>
     await runStackTests(database, SHOP_CLASS_PATH)
   })
 
-  it('runs its job in one of two instances at a time', async (t) => {
+  fullTest('runs its job in one of two instances at a time', async (t) => {
     await buildJava()
     const { jdbcUrl, url } = await emptyDatabase(database)
     const pool = new pg.Pool({ connectionString: url })
@@ -111,17 +111,13 @@ describe('the example for Spring Boot', { skip: NO_TOOLS || NO_POSTGRES }, () =>
       await until('that run and a later one have ended', () => tokens('billed').slice(0, -1).includes(token))
     }
 
-    await t.test(
-      'while the leader is frozen for longer than the TTL',
-      { skip: LEFT_TO_FULL_RUN },
-      async () => {
-        const leader = await cluster.leader()
-        await duringRun(async () => {
-          leader.freeze()
-          await sleep(10_000)
-        }).finally(() => leader.thaw())
-      },
-    )
+    await t.test('while the leader is frozen for longer than the TTL', async () => {
+      const leader = await cluster.leader()
+      await duringRun(async () => {
+        leader.freeze()
+        await sleep(10_000)
+      }).finally(() => leader.thaw())
+    })
 
     await t.test('while the leader is killed', async () => {
       const leader = await cluster.settled()

@@ -1,4 +1,4 @@
-"""These tests need LOCKKEEPER_ADDRESSES, DATABASE_URL and POOLER_URL, which test/clients/libraries.test.ts sets."""
+"""These tests need LOCKKEEPER_ADDRESSES, DATABASE_URL and POOLER_URL, which test/clients/python.test.ts sets."""
 
 import os
 import subprocess

@@ -7,7 +7,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../support/fast-check.js'
-import { effort } from '../../support/full-run.js'
+import { effort, fullTest } from '../../support/full-run.js'
 import {
   acquire,
   CheckedMachine,
@@ -271,13 +271,16 @@ describe('the machine', () => {
         )
     })
 
-  it('replies like the model when many claims end at once and commands meet what is left of them', async () => {
-    await playWithBudgets([1, 2], crowdedEntriesWith, effort(400, 1_600))
-    assert.deepEqual(
-      WITH_LEFTOVERS.filter((what) => !tally.has(what)),
-      [],
-    )
-  })
+  fullTest(
+    'replies like the model when many claims end at once and commands meet what is left of them',
+    async () => {
+      await playWithBudgets([1, 2], crowdedEntriesWith, effort(400, 1_600))
+      assert.deepEqual(
+        WITH_LEFTOVERS.filter((what) => !tally.has(what)),
+        [],
+      )
+    },
+  )
 
   it('replies like the model when adapters swap keys on the names of native claims', async () => {
     await playWithBudgets([1, 2, LIMITS.workMax], keyEntriesWith, effort(450, 1_800))
@@ -295,7 +298,7 @@ describe('the machine', () => {
     )
   })
 
-  it('replies like the model when runs, operators and clients of 0.9.0 share a key', async () => {
+  fullTest('replies like the model when runs, operators and clients of 0.9.0 share a key', async () => {
     await playWithBudgets([1, 2, LIMITS.workMax], onceEntriesWith, effort(600, 6_000))
     assert.deepEqual(
       WITH_RUNS.filter((what) => !tally.has(what)),
@@ -303,7 +306,7 @@ describe('the machine', () => {
     )
   })
 
-  it('replies like the model when users share the quota of results', async () => {
+  fullTest('replies like the model when users share the quota of results', async () => {
     await playWithBudgets([2, LIMITS.workMax], resultEntriesWith, effort(200, 3_000))
     assert.deepEqual(
       WITH_USERS.filter((what) => !tally.has(what)),

@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { judgeSeed } from './judge.js'

@@ -7,7 +7,7 @@ import { judgeSeed } from './judge.js'
 import { violationText } from './violation.js'
 
 describe('schedules, judged by the manual', () => {
-  for (let seed = 1; seed <= effort(5, 200); seed++)
+  for (let seed = 1; seed <= effort(2, 200); seed++)
     it(`keep the four rules in the story of seed ${seed}`, async () => {
       const violations = await judgeSeed({ seed, level: FEATURE_LEVEL })
       assert.equal(violations.length, 0, violations.slice(0, 5).map(violationText).join('\n'))

@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'
 import { ClientDriver, scenario } from '../driver.js'

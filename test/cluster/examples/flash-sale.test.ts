@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'

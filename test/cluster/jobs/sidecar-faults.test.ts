@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

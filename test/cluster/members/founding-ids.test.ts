@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { readdir, rm } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { it } from 'node:test'

@@ -7,7 +7,7 @@ import { AttackTarget } from '../../../scripts/measure/attack/target.js'
 import { fullTest } from '../../support/full-run.js'
 
 /** These stand for greedy calls and large replies. */
-const IN_CI = ['flood', 'page-flood']
+const IN_CI = ['flood']
 
 describe('with TLS, no session of 5 s is lost, no leader is deposed and no process of a node ends', () => {
   let target: AttackTarget

@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { networkInterfaces } from 'node:os'
 import { after, before, describe, it, test } from 'node:test'

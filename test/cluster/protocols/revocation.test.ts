@@ -24,6 +24,7 @@ import { parseAddress } from '../../../src/platform/net/address.js'
 import { ownerOf } from '../../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import { AcquireRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { fullTest } from '../../support/full-run.js'
 import { runCli } from '../../support/harness/cli.js'
 import { eventually, within } from '../../support/harness/eventually.js'
 import { areVoters } from '../../support/harness/voters.js'
@@ -223,7 +224,7 @@ describe('a revocation', () => {
   })
 })
 
-it('the removal of a signing key ends the streams of its tokens, and no others', async () => {
+fullTest('the removal of a signing key ends the streams of its tokens, and no others', async () => {
   const withKey = async (key: number) =>
     await connect(cluster.addresses, { tls: cluster.tls, token: await issuer.token({}, key), ttlMs: TTL_MS })
   await using removed = await withKey(0)
@@ -237,7 +238,7 @@ it('the removal of a signing key ends the streams of its tokens, and no others',
   await kept.lock('signed')
 })
 
-it('a node that has missed a revocation shows only its health until it has caught up', async () => {
+fullTest('a node that has missed a revocation shows only its health until it has caught up', async () => {
   const tls = await addClientCertificate('monitor', certs())
   await cluster.node(3).stop()
   assert.match(await lockkeeper(64, 'certs', 'revoke', certs('nodes/3/client')), /is not connected/)

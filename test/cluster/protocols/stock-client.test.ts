@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'

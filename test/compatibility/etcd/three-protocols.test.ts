@@ -1,3 +1,4 @@
+// runner: full-only
 /**
  * Each worker repeats: lock "counter", read the row, write it back plus one, unlock. Both statements pass the SQL fence. It
  * prints "added", or "stale" if its write was refused. After SIGUSR2 it freezes itself between the read and the write.

@@ -1,3 +1,4 @@
+// runner: full-only
 import { describe } from 'node:test'
 import { Cluster, Redis } from 'ioredis'
 import { createClient, createCluster } from 'redis'

@@ -1,3 +1,4 @@
+// runner: full-only
 /**
  * A payment through each wrapper, under random faults, with the retries that docs/use/fencing.md advises. The account is charged at most
  * once, and exactly once if a caller gets a confirmation. Nothing but the wrapper prevents a second charge: the payment has no unique id.

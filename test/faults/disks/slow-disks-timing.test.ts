@@ -61,7 +61,7 @@ it('keeps its leader and its locks, and serves on each node, while all syncs tak
   assert.equal(await holdOnSlowDisks([2_000, 2_000, 2_000], assertServes), 0)
 })
 
-it('keeps the locks of punctual holders while all syncs take 6 s', OPTIONS, async () => {
+fullTest('keeps the locks of punctual holders while all syncs take 6 s', OPTIONS, async () => {
   await using cluster = await LocalCluster.start()
   await cluster.settled()
   await using holder = await connect(cluster.addresses, { logger: SILENT })
@@ -79,7 +79,7 @@ it('keeps the locks of punctual holders while all syncs take 6 s', OPTIONS, asyn
   }
 })
 
-it('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async (t) => {
+fullTest('renews the lease of an etcd client while all syncs take 2 s', OPTIONS, async (t) => {
   await using cluster = await LocalCluster.start()
   const leader = await cluster.settled()
   const client = new Etcd3({ hosts: [...cluster.clientAddresses] })

@@ -115,7 +115,10 @@ describe('the test runner', () => {
   it('leaves a file out of the gate if it declares that', () => {
     const isInGate = (file: string) =>
       jobsOf(tierOf(file), false).some(({ command }) => command.includes(`dist/test/${file}.test.js`))
-    assert.deepEqual(['cluster/large-state/growth', 'cluster/memory/core-heap'].map(isInGate), [false, true])
+    assert.deepEqual(['cluster/large-state/growth', 'cluster/memory/many-results'].map(isInGate), [
+      false,
+      true,
+    ])
   })
 
   it('has at most twelve folders, and the full run and the gate leave none of their tests out', () => {

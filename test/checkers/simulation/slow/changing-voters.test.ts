@@ -1,3 +1,4 @@
+// runner: full-only
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { effort } from '../../../support/full-run.js'
