@@ -154,6 +154,15 @@ describe('lockkeeper schedule --file', () => {
     )
   })
 
+  it('accepts the crontab of the README', () => {
+    const heading = 'Charge a card once, and schedule a job'
+    const [block] = blocksOf('README.md', { heading, language: 'text' })
+    assert.deepEqual(
+      load(block!.code).jobs.map(({ name }) => name),
+      ['payout'],
+    )
+  })
+
   fullTest('refuses arguments that the file replaces, and a file that is missing', async () => {
     for (const [args, code, text] of [
       [['--file', 'x', 'a', '--', 'true'], EXIT.usage, /takes no name/],

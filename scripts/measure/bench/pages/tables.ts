@@ -19,10 +19,9 @@ export const PAGE_TABLES: Readonly<Record<string, (figures: PageFigures) => stri
   ...LANGUAGE_TABLES,
   ...RATIO_TABLES,
 
-  headlines: ({ comparisons: { failover, idle, aged } }) => {
+  headlines: ({ comparisons: { failover, aged } }) => {
     const rows = [
       ['ms without a grant after the leader is killed, at 500 cycles/s', ...ranges(failover, 'outageMs')],
-      ['GB that a node writes daily for 50 idle holders', ...gigabytes(only(idle, 'idle-independent'))],
       [
         'MiB of an aged leader at 100 cycles/s, without mapped files',
         ...ranges(only(aged, 'aged'), 'leaderMiB'),
