@@ -29,7 +29,7 @@ jobs:
         with:
           node-version: 26
       - id: languages
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           environment-name: languages
           create-args: --channel conda-forge go-nocgo=1.27 python=3.15 openjdk=25 maven=3.10

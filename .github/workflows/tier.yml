@@ -26,7 +26,7 @@ jobs:
           persist-credentials: false
       - name: Let git read the checkout as root
         run: git config --system --add safe.directory '*'
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

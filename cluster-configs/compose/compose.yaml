@@ -32,14 +32,14 @@ services:
     ports: ["127.0.0.1:7103:7103", "127.0.0.1:7303:7303"]
 
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.0
     command: [--config.file=/etc/prometheus/compose/prometheus.yaml]
     volumes:
       - ./prometheus.yaml:/etc/prometheus/compose/prometheus.yaml:ro
       - ../monitoring/alerts.yaml:/etc/prometheus/compose/alerts.yaml:ro
 
   grafana:
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:12.4.16
     environment: { GF_AUTH_ANONYMOUS_ENABLED: "true", GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer }
     ports: ["127.0.0.1:3000:3000"]
     volumes:
