@@ -55,7 +55,7 @@ describe('the contract', () => {
       `up to ${grouped(LIMITS.waitMsMax)} (24 hours)`,
       `granted first. Up to ${LIMITS.priorityMax}`,
       `how many to acquire, up to ${grouped(LIMITS.permitsPerClaimMax)}`,
-      `how many the semaphore has, up to ${grouped(LIMITS.capacityMax)}`,
+      `the total permits, up to ${grouped(LIMITS.capacityMax)}`,
       `Up to ${LIMITS.nameAttributeMsMax / (24 * 60 * 60 * 1000)} days`,
       `the newest ${LIMITS.lossesPerSessionMax}`,
       `The first ${LIMITS.claimsShownMax} holders`,
