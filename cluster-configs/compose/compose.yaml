@@ -39,7 +39,7 @@ services:
       - ../monitoring/alerts.yaml:/etc/prometheus/compose/alerts.yaml:ro
 
   grafana:
-    image: grafana/grafana:12.4.16
+    image: grafana/grafana:13.3.1
     environment: { GF_AUTH_ANONYMOUS_ENABLED: "true", GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer }
     ports: ["127.0.0.1:3000:3000"]
     volumes:
