@@ -127,7 +127,7 @@ export class Rejoin {
     if (running !== undefined) return this.#onRunning(running)
     const earlier = others.find(({ id }) => id < this.#member)
     if (this.#elsewhereReports > 0) this.#elsewhereReports--
-    else if (own === undefined) await this.#join(earlier)
+    else if (own === undefined) await this.#add()
     else if (!own.voter && (this.#votes || earlier?.voter)) await this.#promote()
     else if (earlier !== undefined) await this.#remove(earlier)
     else return 'rejoined'
@@ -140,21 +140,6 @@ export class Rejoin {
       'NOT_READY',
       `member ${memberName(id)} is running elsewhere: stop the other process of node ${this.#config.id}, or give this node a number of its own`,
     )
-  }
-
-  /**
-   * Adds this node as a learner. A leader of an older version may refuse addresses that the earlier
-   * incarnation still has, so that incarnation is then removed first.
-   */
-  async #join(earlier: Incarnation | undefined): Promise<void> {
-    try {
-      await this.#add()
-    } catch (error) {
-      const { peer, client } = this.#config
-      const isInvalid = error instanceof RefusedError && error.code === 'INVALID'
-      if (!isInvalid || (earlier?.peerAddress !== peer && earlier?.clientAddress !== client)) throw error
-      await this.#remove(earlier)
-    }
   }
 
   async #remove({ id }: Incarnation): Promise<void> {

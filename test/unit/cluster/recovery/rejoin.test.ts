@@ -83,27 +83,14 @@ describe('a node that rejoins as its next incarnation', () => {
     assert.deepEqual(leader.requests, ['addMember 1003'])
   })
 
-  it('removes nobody because of a refusal that may pass', async () => {
-    const leader = new ScriptedLeader()
-    leader.refusal = new RefusedError('BUSY', 'another change is in progress')
-    await assert.rejects(leader.step([1, 2, 3]), { code: 'BUSY' })
-    assert.deepEqual(leader.requests, ['addMember 1003'])
-  })
-
-  it('takes three steps under a leader of an earlier version', async () => {
-    const leader = new ScriptedLeader()
-    leader.refusal = new RefusedError('INVALID', 'three:1 is an address of node 3')
-    await leader.step([1, 2, 3])
-    await leader.step([1, 2])
-    await leader.step([1, 2], [1_003])
-    assert.equal(await leader.step([1, 2, 1_003]), 'rejoined')
-    assert.deepEqual(leader.requests, [
-      'addMember 1003',
-      'removeMember 3',
-      'addMember 1003',
-      'promoteMember 1003',
-    ])
-  })
+  for (const code of ['BUSY', 'INVALID'] as const) {
+    it(`removes nobody because of the refusal ${code}`, async () => {
+      const leader = new ScriptedLeader()
+      leader.refusal = new RefusedError(code, 'the node was not added')
+      await assert.rejects(leader.step([1, 2, 3]), { code })
+      assert.deepEqual(leader.requests, ['addMember 1003'])
+    })
+  }
 
   it('is added again if its addition was undone, also after a restart', async () => {
     const leader = new ScriptedLeader()
