@@ -179,7 +179,7 @@ function toOffer(
   if (cron === undefined && every === 0 && atLeast === 0)
     throw new CliError(EXIT.usage, 'say when the command runs: give --cron, --every or --at-least')
   try {
-    const expression = cron === undefined ? '' : CronTimes.of(cron, timeZone ?? 'UTC').expression
+    const expression = cron === undefined ? '' : CronTimes.of(cron, timeZone || 'UTC').expression
     return { name, label, cron: expression, timeZone: timeZone ?? '', everyMs: every, atLeastMs: atLeast }
   } catch (error) {
     throw error instanceof InputError ? new CliError(EXIT.usage, error.message) : error

@@ -53,6 +53,13 @@ describe('lockkeeper schedule', { timeout: 120_000 }, () => {
     )
   })
 
+  it('takes an empty --time-zone, as from an unset variable', async () => {
+    await using host = start('no-zone', '--cron', '* * * * * *', '--time-zone', '', ...SH, 'echo ran')
+    await host.line(/^ran$/)
+    host.signal('SIGTERM')
+    assert.equal((await host.ended()).code, 0)
+  })
+
   it('with --cron keeps running on two hosts, runs each time once, and exits with 0 at SIGTERM', async () => {
     const args = [
       'tick',

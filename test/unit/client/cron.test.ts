@@ -40,6 +40,14 @@ describe('a cron schedule', () => {
       assert.deepEqual([runs, w.errors], [[DUE], []])
     })
 
+  it('takes an empty time zone, as from an unset variable, for UTC', async () => {
+    await using w = await world()
+    const runs: unknown[] = []
+    await w.host('job', ({ due }) => runs.push(due), { cron: '0 17 * * *', timeZone: '' })
+    await w.t.advance('2s')
+    assert.deepEqual(runs, [DUE])
+  })
+
   it('adds no entry to the log while it waits', async () => {
     await using w = await world()
     const keeper = await w.t.connect({ ttlMs: 600_000 })

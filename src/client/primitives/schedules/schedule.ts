@@ -136,7 +136,7 @@ function timesOf({ every, cron, timeZone }: ScheduleOptions): {
   cron?: NamedCron
 } {
   if (cron !== undefined && every === undefined)
-    return { everyMs: 0, timeZone: timeZone ?? 'UTC', cron: toCron(cron, timeZone ?? 'UTC') }
+    return { everyMs: 0, timeZone: timeZone || 'UTC', cron: toCron(cron, timeZone || 'UTC') }
   if (every !== undefined && cron === undefined && timeZone === undefined)
     return { everyMs: toKeptMs('every', every), timeZone: '' }
   throw new RefusedError('INVALID', 'a schedule takes either every, or cron with an optional timeZone')
