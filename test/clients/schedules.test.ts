@@ -353,15 +353,19 @@ describe('a schedule', { skip: NO_TOOLS }, () => {
         assert.equal((await recordOf(name)).hostCount ?? 0, 0)
       })
 
-    fullTest('in java.md exits when its job calls System.exit', async () => {
-      const [sample] = blocksOf('docs/use/java.md', { heading: 'Schedule a job' })
-      const file = join(emptyFolder(), sample!.file!)
-      const code = sample!.code.replace('0 2 * * *', EVERY_SECOND.cron)
-      writeFileSync(file, code.replace(/.*paying out.*/, 'System.exit(3);'))
-      const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: cluster.addresses }
-      await using program = new Program('java', [...JAVA_OPTIONS, file], { env })
-      assert.equal((await program.ended()).code, 3)
-    })
+    for (const [caller, statement] of Object.entries({
+      'its job': 'System.exit(3);',
+      'a thread for which its job waits': 'Thread.ofPlatform().start(() -> System.exit(3)).join();',
+    }))
+      fullTest(`in java.md exits when ${caller} calls System.exit`, async () => {
+        const [sample] = blocksOf('docs/use/java.md', { heading: 'Schedule a job' })
+        const file = join(emptyFolder(), sample!.file!)
+        const code = sample!.code.replace('0 2 * * *', EVERY_SECOND.cron)
+        writeFileSync(file, code.replace(/.*paying out.*/, statement))
+        const env = { ...CLIENTS_ENVIRONMENT, LOCKKEEPER_ADDRESSES: cluster.addresses }
+        await using program = new Program('java', [...JAVA_OPTIONS, file], { env })
+        assert.equal((await program.ended()).code, 3)
+      })
   })
 
   it('runs each time once on hosts of all languages, also when the leader is killed', async () => {

@@ -60,24 +60,28 @@ public final class Schedule {
     /**
      * Lets no further run begin on this host, and waits for the run in progress to end. An
      * interrupt does not end the wait, and the thread's interrupt flag is preserved. It does not
-     * wait when called from the job or the listener, or once either of them has called
-     * {@link System#exit}.
+     * wait when called from the job or the listener. The wait also ends once the job or any
+     * platform thread has called {@link System#exit}.
      */
     public void stop() {
       request.make();
       var caller = Thread.currentThread();
       if (caller.equals(loop) || caller.equals(worker)) return;
-      while (loop.isAlive() && !isExiting(loop) && !isExiting(worker))
+      while (loop.isAlive() && !isAnyThreadExiting())
         Threads.join(loop, BootClock.nowMs() + Waits.POLL_MS);
     }
 
     /**
-     * A thread in System.exit waits for the shutdown hooks, so a hook that joined it would
-     * deadlock.
+     * A thread in System.exit waits for the shutdown hooks, and the job may be waiting for that
+     * thread. A hook that waited for the job would then deadlock.
      */
-    private static boolean isExiting(Thread thread) {
-      if (thread == null) return false;
-      for (var frame : thread.getStackTrace())
+    private boolean isAnyThreadExiting() {
+      return (worker != null && isExiting(worker.getStackTrace()))
+          || Thread.getAllStackTraces().values().stream().anyMatch(Started::isExiting);
+    }
+
+    private static boolean isExiting(StackTraceElement[] stack) {
+      for (var frame : stack)
         if (frame.getClassName().equals(Runtime.class.getName())
             && frame.getMethodName().equals("exit")) return true;
       return false;
