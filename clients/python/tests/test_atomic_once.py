@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
-from unittest import mock
 
 import django.db
 import pytest
@@ -14,7 +13,7 @@ from test_atomic import ENDINGS, database, execute, fail, in_thread
 from test_stuck import HOUR, age
 
 import lockkeeper
-from lockkeeper import _atomic, _writes
+from lockkeeper import _atomic
 
 __all__ = ["database"]
 
@@ -194,25 +193,6 @@ def test_a_wait_for_a_second_key_names_the_first_as_a_possible_cause(keeper, nam
 
     monkeypatch.setattr(_atomic, "_WAIT_MAX", 1)
     keeper.once(f"{name}/key", wait, ttl=600)
-
-
-@pytest.mark.parametrize(
-    ("sql", "is_write"),
-    [
-        ("WITH recent AS (SELECT updated_at FROM orders) SELECT * FROM recent FOR UPDATE", False),
-        ("with recursive n as (select `delete`, 'update' from events) select * from n", False),
-        ("explain select 1", False),
-        ("WITH old AS (SELECT id FROM orders)UPDATE orders JOIN old USING (id) SET n = 0", True),
-        ("with old as (select id from orders for update) -- what for\ndelete from orders", True),
-        ("explain analyze delete from orders", True),
-    ],
-)
-def test_tells_a_query_with_a_common_table_expression_from_a_write_in_mysql(sql: str, is_write: bool) -> None:
-    mysql = mock.Mock(vendor="mysql", run_on_commit=[], execute_wrapper=mock.MagicMock())
-    writes = _writes.Writes([mysql])
-    with writes.noticing():
-        mysql.execute_wrapper.call_args.args[0](mock.Mock(), sql, None, False, {"connection": mysql})
-    assert writes.are_pending_in(mysql) == is_write
 
 
 def test_the_loop_of_the_manual_runs_two_batches_in_opposite_order(keeper: lockkeeper.Keeper, name: str) -> None:

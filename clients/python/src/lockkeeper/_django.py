@@ -37,11 +37,16 @@ def database_error() -> type[Exception]:
     return cast(type[Exception], sys.modules["django.db"].Error)
 
 
-def run(connection: Any, statement: str) -> str:
+def rows(connection: Any, statement: str) -> list[Any]:
     """Runs a statement directly on the driver, so that Django does not count or log it."""
     with connection.wrap_database_errors, closing(connection.connection.cursor()) as cursor:
         cursor.execute(statement)
-        return str(cursor.fetchone()[0]) if cursor.description else ""
+        return list(cursor.fetchall()) if cursor.description else []
+
+
+def run(connection: Any, statement: str) -> str:
+    """Like `rows`, but returns only the first value, or "" if there is none."""
+    return str(found[0][0]) if (found := rows(connection, statement)) else ""
 
 
 def refusal(connection: Any, statement: str) -> Exception | None:

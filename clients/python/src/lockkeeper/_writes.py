@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any
 
-from ._django import IDLE, IN_TRANSACTION, database_error, run, state
+from ._django import IDLE, IN_TRANSACTION, database_error, rows, run, state
 from ._snapshots import has_begun_in_mysql, would_get_snapshot
 
 # A query whose result grows with each write: the transaction's write locks on tables, plus the rows changed.
@@ -12,12 +12,15 @@ _WRITES_IN_POSTGRES = """
         (select n_tup_ins + n_tup_upd + n_tup_del from pg_stat_xact_all_tables where relid = relation)), 0)
     from pg_locks where pid = pg_backend_pid() and locktype = 'relation'
         and mode not in ('AccessShareLock', 'RowShareLock', 'SIReadLock')"""
+# The session's numbers of statements that write rows, including those inside stored routines.
+_WRITES_IN_MYSQL = """
+    show session status where variable_name in (
+        'Com_insert', 'Com_insert_select', 'Com_replace', 'Com_replace_select', 'Com_load',
+        'Com_update', 'Com_update_multi', 'Com_delete', 'Com_delete_multi')"""
 _FIRST_WORD = re.compile(r"(?:\s|\(|--.*|/\*(?s:.*?)\*/)*+(\w+)")
 _READS = frozenset({"select", "show", "values", "table", "set", "savepoint", "release", "rollback"})
 # `with`, `explain` and cursors may write, so they are taken as reads only where `_count` would reveal a write.
 _READS_IF_COUNTED = _READS | {"with", "explain", "declare", "fetch", "close"}
-# Finds a write inside MySQL's `WITH` or `EXPLAIN`: a verb that follows neither a quote nor `FOR`.
-_VERB_OF_WRITE = re.compile(r"""(?<!['"`])(?<!for )\b(?:insert|update|delete|merge)\b""", re.IGNORECASE)
 
 
 def has_written(connection: Any) -> bool:
@@ -40,7 +43,17 @@ def _count(connection: Any) -> int | None:
     """Returns a number that changes with each write, even inside a function, or None if the database has none."""
     if connection.vendor == "sqlite":
         return int(connection.connection.total_changes)
+    if connection.vendor == "mysql":
+        return _count_in_mysql(connection)
     return _ask_postgres(connection, _WRITES_IN_POSTGRES) if connection.vendor == "postgresql" else None
+
+
+def _count_in_mysql(connection: Any) -> int | None:
+    """Returns None if the server has no such counters, as with some servers that only speak MySQL's protocol."""
+    with suppress(database_error()):
+        if counters := rows(connection, _WRITES_IN_MYSQL):
+            return sum(int(value) for _, value in counters)
+    return None
 
 
 def _ask_postgres(connection: Any, query: str) -> int:
@@ -94,6 +107,4 @@ class Writes:
 def _is_read(sql: str, is_counted: bool) -> bool:
     """True if the SQL text looks like a read. `is_counted` says that a write counter would reveal a wrong guess."""
     word = first[1].lower() if (first := _FIRST_WORD.match(sql)) else ""
-    if is_counted:
-        return word in _READS_IF_COUNTED
-    return word in _READS or (word in ("with", "explain") and not _VERB_OF_WRITE.search(sql))
+    return word in (_READS_IF_COUNTED if is_counted else _READS)
