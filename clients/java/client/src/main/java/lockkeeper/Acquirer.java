@@ -40,14 +40,17 @@ final class Acquirer {
     var transactions = options.isObserved() ? observer.transactions() : List.<Transaction>of();
     var kept = options.isObserved() ? keptLocks(!transactions.isEmpty()) : null;
     var rows = options.isObserved() && isLock(wanted) ? observer.watchRows() : null;
-    if (kept == null || !isLock(wanted))
-      return deliver(send(session, wanted, options, kept, rows).held(), null, List.of());
+    if (kept == null || !isLock(wanted)) {
+      var plain = send(session, wanted, options, kept, rows).held();
+      if (plain != null && options.isObserved()) requireNoSnapshot(plain);
+      return deliver(plain, null, List.of());
+    }
     long beganMs = BootClock.nowMs();
     if (!awaitOwnHandles(wanted, kept)) return null;
     for (var shared : kept.sharedBefore(wanted)) {
       var request = partOf(wanted, shared.request.getNamesList(), kept, beganMs);
       // Check before the upgrade: a refusal after it would lose the shared claim too.
-      if (!transactions.isEmpty()) observer.requireNoSnapshot(wanted.getNamesList());
+      observer.requireNoSnapshot(wanted.getNamesList());
       if (!upgrade(shared, request, options, kept, rows)) return null;
     }
     var missing = kept.missing(wanted);
@@ -55,7 +58,7 @@ final class Acquirer {
     if (!missing.isEmpty()) {
       rest = send(session, partOf(wanted, missing, kept, beganMs), options, kept, rows).held();
       if (rest == null) return null;
-      if (!transactions.isEmpty()) requireNoSnapshot(rest);
+      requireNoSnapshot(rest);
       if (missing.size() == wanted.getNamesCount()) return deliver(rest, kept, transactions);
     }
     Held held;

@@ -182,10 +182,26 @@ class PoolsTest {
   }
 
   @Test
+  void refusesALockAfterAQueryOutsideATransactionHasTakenASnapshot() throws Throwable {
+    inSessionWithoutAutocommit(
+        session -> {
+          session.clear();
+          session.find(Application.Account.class, id);
+          assertRefused(take(Claim.exclusive(name)));
+          take(Claim.shared(name)).run();
+          session.doWork(Connection::commit);
+          take(Claim.exclusive(name)).run();
+        });
+  }
+
+  @Test
   void endsNoTransactionThatTheProgramHasBegunWithoutAutocommit() throws Throwable {
     var write = "update accounts set balance = 5 where id = " + id;
     inSessionWithoutAutocommit(
         session -> {
+          session.doWork(
+              connection ->
+                  connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED));
           session.doWork(connection -> connection.createStatement().execute(write));
           take(Claim.exclusive(name)).run();
           session.doWork(Connection::commit);

@@ -84,7 +84,7 @@ final class Database {
         databases.isEmpty() || databases.stream().filter(Database::mayBlockOthers).count() > 0;
   }
 
-  private static boolean mayHaveSnapshot(Connection connection) {
+  static boolean mayHaveSnapshot(Connection connection) {
     var database = new Database(connection);
     try {
       if (connection.getAutoCommit()) return false;

@@ -77,19 +77,30 @@ final class Entities {
         .anyMatch(context -> sessionOf(context).doReturningWork(test));
   }
 
+  /** Tests the connections that sessions keep between their transactions, as with open-in-view. */
+  static boolean anyIdleConnection(Predicate<Connection> test) {
+    return contexts().stream()
+        .map(Entities::idleConnectionOf)
+        .anyMatch(connection -> connection != null && test.test(connection));
+  }
+
   /** Returns the connection that a session keeps between its transactions, or null. */
   static Connection idleConnection(Predicate<DataSource> isWanted) {
     for (var each : TransactionSynchronizationManager.getResourceMap().entrySet()) {
       if (!(each.getKey() instanceof EntityManagerFactoryInfo factory
           && isWanted.test(factory.getDataSource())
           && each.getValue() instanceof EntityManagerHolder context)) continue;
-      var session = sessionOf(context);
-      if (session != null && !session.isTransactionInProgress()) {
-        var connection = session.getJdbcCoordinator().getLogicalConnection();
-        if (connection.isPhysicallyConnected()) return connection.getPhysicalConnection();
-      }
+      var connection = idleConnectionOf(context);
+      if (connection != null) return connection;
     }
     return null;
+  }
+
+  private static Connection idleConnectionOf(EntityManagerHolder context) {
+    var session = sessionOf(context);
+    if (session == null || session.isTransactionInProgress()) return null;
+    var connection = session.getJdbcCoordinator().getLogicalConnection();
+    return connection.isPhysicallyConnected() ? connection.getPhysicalConnection() : null;
   }
 
   /**

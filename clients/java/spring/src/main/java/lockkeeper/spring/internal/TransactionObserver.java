@@ -43,11 +43,24 @@ public final class TransactionObserver implements HoldObserver {
 
   @Override
   public void requireNoSnapshot(List<String> names) {
-    if (!HAS_JDBC || !Database.anyMayHaveSnapshot()) return;
+    if (!HAS_JDBC) return;
+    if (!current().isEmpty() && Database.anyMayHaveSnapshot())
+      throw oldSnapshot(
+          names,
+          "in a transaction above read committed that may have run a statement",
+          "lock around the transaction");
+    if (HAS_HIBERNATE && Entities.anyIdleConnection(Database::mayHaveSnapshot))
+      throw oldSnapshot(
+          names,
+          "after a query outside a transaction, on a connection above read committed without autocommit",
+          "turn the pool's auto-commit on, or run that query in a transaction");
+  }
+
+  private static LockkeeperException oldSnapshot(List<String> names, String when, String remedy) {
     var message =
-        "the lock \"%s\" was taken in a transaction above read committed that may have run a statement, and would not see what earlier holders have committed; lock around the transaction"
-            .formatted(String.join("\", \"", names));
-    throw new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
+        "the lock \"%s\" was taken %s, and would not see what earlier holders have committed; %s"
+            .formatted(String.join("\", \"", names), when, remedy);
+    return new LockkeeperException(ErrorCode.INVALID, Outcome.NOT_DONE, message, null);
   }
 
   @Override
