@@ -1,4 +1,5 @@
 import { pause, untilAborted } from '../../platform/pause.js'
+import type { Operation } from '../../protocol/operations.js'
 import { KeeperClosedError, quote } from '../errors.js'
 import type { WantedClaim } from '../handles/claim-purpose.js'
 import type { HeldClaim } from '../handles/held-claim.js'
@@ -215,7 +216,7 @@ export class Shutdown {
       const own = this.#awaited.filter((held) => held.belongsTo(call.callers))
       const running =
         work.until(() => work.awaitedCount === own.filter((held) => work.isAwaited(held)).length) ??
-        this.#keeper.session()?.answered((_, isAwaited) => isAwaited)
+        this.#keeper.session()?.answered((operation, isAwaited) => isAwaited && !isLateWithdrawal(operation))
       if (running === undefined) over.abort()
       else await Promise.race([running, limit])
     }
@@ -357,4 +358,12 @@ export class Shutdown {
 /** True if the program has yet to release this lock or leadership. Other kinds of claim end by themselves. */
 function needsRelease({ purpose, isReleasing }: HeldClaim): boolean {
   return !isReleasing && (purpose === 'lock' || purpose === 'leadership')
+}
+
+/**
+ * True if the request only withdraws a claim of a lost session, whose work never began. It is retried
+ * throughout an outage, so waiting for it would keep an idle program running for all of `finishMs`.
+ */
+function isLateWithdrawal(operation: Operation): boolean {
+  return operation.$case === 'finish' && operation.value.afterSession !== 0
 }

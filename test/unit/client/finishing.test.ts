@@ -123,6 +123,36 @@ describe('a keeper that is closed with finishMs', () => {
     assert.ok(await t.next.tryLock(['leader', 'schedule', 'task']))
   })
 
+  for (const outageBefore of ['1s', '1m'])
+    it(`does not use up that time for an idle schedule in an outage that began ${outageBefore} ago`, async () => {
+      await using t = await setUp()
+      t.old.schedule('job', { cron: '0 0 29 2 *', onError() {} }, t.work)
+      await t.advance('1s')
+      t.cutOff(t.old)
+      await t.advance(outageBefore)
+      const closed = t.old.close({ finishMs: 3_600_000 })
+      await t.advance('20s')
+      assert.ok(await t.hasSettled(closed))
+    })
+
+  it('waits through an outage until the end of a run is recorded', async () => {
+    await using t = await setUp()
+    const errors = []
+    t.old.schedule('job', { every: '1h', onError() {} }, t.work)
+    await t.advance('1s')
+    t.cutOff(t.old)
+    const closed = t.old.close({ finishMs: 3_600_000 })
+    t.running.end()
+    await t.advance('1m')
+    assert.equal(await t.hasSettled(closed), false)
+    await t.reconnect(t.old)
+    await t.advance('10s')
+    assert.ok(await t.hasSettled(closed))
+    t.next.schedule('job', { every: '1h', onError: (error) => errors.push(error) }, t.work)
+    await t.advance('1m')
+    assert.deepEqual(errors, [])
+  })
+
   it('refuses an invalid time, and stays open', async () => {
     await using t = await setUp()
     const refusal = { code: 'INVALID', message: /^finishMs is -1/ }
