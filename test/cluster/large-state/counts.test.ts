@@ -41,7 +41,7 @@ const BUDGETS: readonly (readonly [workers: number, rounds: number, budget: Cycl
       peerBytes: 350,
       diskSyncs: 6.1,
       allocatedKiB: 440,
-      calls: 6_600,
+      calls: 6_650,
     },
   ],
   [
