@@ -254,7 +254,8 @@ export class Cluster {
         // It has crashed meanwhile, because its disk was full.
         if (site.process !== process) return
         site.node = node
-        if (incarnationOf(id) > 0) void this.#rejoin(site, process)
+        // A real node reads its incarnation from its disk, so an emptied one does not know that it was rejoining.
+        if (incarnationOf(id) > 0 && site.loss?.how !== 'emptied') void this.#rejoin(site, process)
         this.#watchFencedOff(node)
       },
       (error: unknown) => this.#fatal(id, error),
