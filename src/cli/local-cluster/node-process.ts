@@ -55,7 +55,7 @@ export class NodeProcess {
    * Resolves when the node is ready, even without a leader, or rejects with its output. `env` extends this
    * process's environment. `main` may be the program of another version.
    */
-  async start(env: NodeJS.ProcessEnv = {}, main = MAIN): Promise<void> {
+  async start(env: NodeJS.ProcessEnv = {}, main = MAIN, readyMs = READY_MS): Promise<void> {
     const { id, configFile, logFile, logLevel = 'info', descriptorsMax } = this.#options
     this.#started = [env, main]
     const log = openSync(logFile, 'a')
@@ -79,7 +79,7 @@ export class NodeProcess {
         resolve({ code, signal })
       })
     })
-    await this.#ready(from)
+    await this.#ready(from, readyMs)
   }
 
   async restart(): Promise<void> {
@@ -116,8 +116,8 @@ export class NodeProcess {
     return exit
   }
 
-  async #ready(from: number): Promise<void> {
-    const endMs = performance.now() + READY_MS
+  async #ready(from: number, readyMs: number): Promise<void> {
+    const endMs = performance.now() + readyMs
     while (!/ is ready: /.test(this.output(from))) {
       if (this.#child === undefined) throw new Error(`node ${this.id} ended: ${this.output(from)}`)
       if (performance.now() > endMs) throw new Error(`node ${this.id} is not ready: ${this.output(from)}`)

@@ -50,7 +50,7 @@ async function startsWith(count: number, perWrite: number): Promise<void> {
   await cluster.settled()
   await cluster.node(1).stop()
   await extendLog(cluster.dataDirectory(1), count, perWrite)
-  await cluster.node(1).start(SMALLEST_HEAP)
+  await cluster.node(1).start(SMALLEST_HEAP, undefined, TIMEOUT.timeout)
   await cluster.settled()
   await using keeper = await connect(cluster.addresses)
   await using _lock = await keeper.lock('orders/42', { waitMs: 10_000 })
