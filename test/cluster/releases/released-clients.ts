@@ -15,7 +15,7 @@ export async function releasedDrivers(
 ): Promise<Record<ClientLanguage, DriverOptions>> {
   const folder = emptyFolder()
   const typescript = 'test/clients/typescript-driver.ts'
-  const paths = ['clients', 'src/protocol', 'LICENSE', typescript]
+  const paths = ['clients', 'src/protocol', 'LICENSE', 'test/clients']
   execFileSync('git', ['archive', '--output', join(folder, 'sources.tar'), commit, ...paths], { cwd: ROOT })
   execFileSync('tar', ['-xf', 'sources.tar'], { cwd: folder })
   const java = join(folder, 'node_modules/.cache/java')
