@@ -8,11 +8,18 @@ interface StatusMembers {
   readonly addresses: readonly string[]
   /** The address that returned this status. It is preferred until it fails. */
   via: string | undefined
-  /**
-   * True if the next attempt goes to one of `addresses`. Attempts alternate between this list and the other
-   * known addresses.
-   */
-  isTheirTurn: boolean
+  /** True if `addresses` get the first turn, before the other known addresses. */
+  readonly comeFirst: boolean
+}
+
+/**
+ * Where one caller stands in the alternation between kinds of addresses. Two callers that shared it and
+ * retried in step would each get only one kind.
+ */
+export class Turns {
+  isProxyNext = true
+  /** True if a member from a status is next; undefined before the first turn. */
+  isListedNext: boolean | undefined
 }
 
 /**
@@ -37,7 +44,7 @@ export class Route {
   readonly #tried = new Map<string, Tried>()
   /** The address from which the topology came; '' if it is not known. */
   #via = ''
-  #isProxyNext = true
+  readonly #turns = new Turns()
   /** The members in the latest status, if that is newer than the topology. */
   #listed: StatusMembers | undefined
 
@@ -74,8 +81,9 @@ export class Route {
       cluster,
       addresses,
       via: leaderId === 0 ? undefined : via,
-      isTheirTurn: !this.seeds.includes(via),
+      comeFirst: !this.seeds.includes(via),
     }
+    this.#turns.isListedNext = undefined
   }
 
   /** The addresses that the user gave, and then those of the other members in the newest status. */
@@ -111,27 +119,29 @@ export class Route {
   /**
    * Returns the address to try next. Avoids `except`, unless it is the only address or may be a load
    * balancer.
+   *
+   * @param turns the caller's own, if it may retry at the same time as others
    */
-  next(except?: string): string {
+  next(except?: string, turns = this.#turns): string {
     const listed = this.#listed
-    if (listed === undefined) return this.#nextKnown(except)
+    if (listed === undefined) return this.#nextKnown(except, turns)
     if (listed.via === except) listed.via = undefined
     if (except === undefined && listed.via !== undefined) return listed.via
     const further = listed.addresses.filter((address) => !this.seeds.includes(address))
-    const isTheirTurn = further.length > 0 && listed.isTheirTurn
-    listed.isTheirTurn = !isTheirTurn
-    return isTheirTurn ? this.#leastRecent(further) : this.#nextKnown(except)
+    const isTheirTurn = further.length > 0 && (turns.isListedNext ?? listed.comeFirst)
+    turns.isListedNext = !isTheirTurn
+    return isTheirTurn ? this.#leastRecent(further) : this.#nextKnown(except, turns)
   }
 
-  #nextKnown(except: string | undefined): string {
+  #nextKnown(except: string | undefined, turns: Turns): string {
     const leader = this.leaderAddress
     const members = this.#topology.members
       .map(({ clientAddress }) => clientAddress)
       .filter((address) => address !== '')
     const proxies = this.seeds.filter((address) => !members.includes(address))
     if (members.length > 0 && proxies.includes(this.#via)) {
-      const isProxyNext = this.#isProxyNext
-      this.#isProxyNext = !isProxyNext
+      const { isProxyNext } = turns
+      turns.isProxyNext = !isProxyNext
       // The leader comes last, because it has just failed, or the session could not move to it.
       return this.#leastRecent(
         isProxyNext ? proxies : members.sort((a, b) => Number(a === leader) - Number(b === leader)),
@@ -148,7 +158,7 @@ export class Route {
 
   onReached(address: string): void {
     if (address === this.leaderAddress) this.#leaderFailed = false
-    this.#isProxyNext = true
+    this.#turns.isProxyNext = true
     this.#tried.clear()
   }
 

@@ -3,7 +3,7 @@ import { pause } from '../../platform/pause.js'
 import { callSafely } from '../call-safely.js'
 import { identityOf, otherCluster } from '../connection/cluster-identity.js'
 import { Failures } from '../connection/failures.js'
-import type { Route } from '../connection/route.js'
+import { type Route, Turns } from '../connection/route.js'
 import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import type { ReaderPorts } from '../ports.js'
@@ -65,6 +65,7 @@ export class Watcher {
     using ending = new AnySignal(this.#closed, options.signal)
     const over = ending.signal
     const failures = new Failures()
+    let turns = new Turns()
     let revision = options.afterRevision
     let hasBegun = false
     let foundingId: number | undefined
@@ -72,7 +73,8 @@ export class Watcher {
     let isReplaced = false
     for (;;) {
       over.throwIfAborted()
-      const address = failures.count === 0 ? this.#first() : this.#route.next(failures.last)
+      if (failures.count === 0) turns = new Turns()
+      const address = failures.count === 0 ? this.#first(turns) : this.#route.next(failures.last, turns)
       try {
         const current = await this.#foundingIdAt(address, hasBegun, foundingId)
         over.throwIfAborted()
@@ -132,8 +134,8 @@ export class Watcher {
     return current
   }
 
-  #first(): string {
-    return this.#preferred() ?? this.#route.next()
+  #first(turns: Turns): string {
+    return this.#preferred() ?? this.#route.next(undefined, turns)
   }
 
   /**
