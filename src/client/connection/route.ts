@@ -16,7 +16,7 @@ interface StatusMembers {
  * Where one caller stands in the alternation between kinds of addresses. Two callers that shared it and
  * retried in step would each get only one kind.
  */
-export class Turns {
+export class RouteTurns {
   isProxyNext = true
   /** True if a member from a status is next; undefined before the first turn. */
   isListedNext: boolean | undefined
@@ -44,7 +44,7 @@ export class Route {
   readonly #tried = new Map<string, Tried>()
   /** The address from which the topology came; '' if it is not known. */
   #via = ''
-  readonly #turns = new Turns()
+  readonly #turns = new RouteTurns()
   /** The members in the latest status, if that is newer than the topology. */
   #listed: StatusMembers | undefined
 
@@ -133,7 +133,7 @@ export class Route {
     return isTheirTurn ? this.#leastRecent(further) : this.#nextKnown(except, turns)
   }
 
-  #nextKnown(except: string | undefined, turns: Turns): string {
+  #nextKnown(except: string | undefined, turns: RouteTurns): string {
     const leader = this.leaderAddress
     const members = this.#topology.members
       .map(({ clientAddress }) => clientAddress)

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../platform/backoff.js'
 import { pause } from '../../platform/pause.js'
 import { Failures } from '../connection/failures.js'
-import { type Route, Turns } from '../connection/route.js'
+import { type Route, RouteTurns } from '../connection/route.js'
 import { ConnectError, NoReplyError } from '../errors.js'
 import type { ReaderPorts } from '../ports.js'
 
@@ -23,7 +23,7 @@ export async function callAnyNode<Response>(
 ): Promise<Response> {
   const endMs = clock.nowMs() + timeoutMs
   const failures = new Failures()
-  const turns = new Turns()
+  const turns = new RouteTurns()
   for (let address = first ?? route.next(undefined, turns); ; address = route.next(address, turns)) {
     const leftMs = endMs - clock.nowMs()
     if (leftMs <= 0) throw new ConnectError(timeoutMs, failures.tried)

@@ -3,7 +3,7 @@ import { pause } from '../../platform/pause.js'
 import { callSafely } from '../call-safely.js'
 import { identityOf, otherCluster } from '../connection/cluster-identity.js'
 import { Failures } from '../connection/failures.js'
-import { type Route, Turns } from '../connection/route.js'
+import { type Route, RouteTurns } from '../connection/route.js'
 import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import type { ReaderPorts } from '../ports.js'
@@ -65,7 +65,7 @@ export class Watcher {
     using ending = new AnySignal(this.#closed, options.signal)
     const over = ending.signal
     const failures = new Failures()
-    let turns = new Turns()
+    let turns = new RouteTurns()
     let revision = options.afterRevision
     let hasBegun = false
     let foundingId: number | undefined
@@ -73,7 +73,7 @@ export class Watcher {
     let isReplaced = false
     for (;;) {
       over.throwIfAborted()
-      if (failures.count === 0) turns = new Turns()
+      if (failures.count === 0) turns = new RouteTurns()
       const address = failures.count === 0 ? this.#first(turns) : this.#route.next(failures.last, turns)
       try {
         const current = await this.#foundingIdAt(address, hasBegun, foundingId)
@@ -134,7 +134,7 @@ export class Watcher {
     return current
   }
 
-  #first(turns: Turns): string {
+  #first(turns: RouteTurns): string {
     return this.#preferred() ?? this.#route.next(undefined, turns)
   }
 
